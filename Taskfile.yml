@@ -15,27 +15,28 @@ tasks:
 
   # The setup tasks manage only the directory inventory/.
   setup:
-    desc: Create the age key, the SOPS rules and the encrypted tokens, unless they exist
+    desc: Create the age keys, the SOPS rules and the encrypted tokens, unless they exist
     silent: true
     preconditions:
-      - sh: test -e .age.key || { test ! -e .sops.yaml && test ! -e {{.SECRETS}}; }
-        msg: .age.key is missing, and a new key cannot decrypt this project. Restore it from a backup, or run "helix-infra secrets doctor" to get access with your own key.
+      - sh: test -e .sops.yaml || test ! -e {{.SECRETS}}
+        msg: .sops.yaml is missing, and new rules would not match {{.SECRETS}}. Restore it from Git.
     cmds:
       - |
-        if [ ! -e .age.key ]; then
-          {{.HELIX}} secrets keygen -o .age.key >/dev/null
-          echo 'Back up .age.key: it is the only key that decrypts the secrets.'
-        fi
-      - |
         if [ ! -e .sops.yaml ]; then
-          recipient=$(grep -m 1 -o 'age1[0-9a-z]*' .age.key)
+          keys=${SOPS_AGE_KEY_FILE:-${XDG_CONFIG_HOME:-$HOME/.config}/sops/age/keys.txt}
+          [ -e "$keys" ] || {{.HELIX}} secrets keygen -o "$keys" >/dev/null
+          [ -e .age.key ] || {{.HELIX}} secrets keygen -o .age.key >/dev/null
+          operator=$(grep -m 1 -o 'age1[0-9a-z]*' "$keys") ||
+            { echo "$keys has no public key; add the output of age-keygen -y to it as a comment." >&2; exit 1; }
+          cluster=$(grep -m 1 -o 'age1[0-9a-z]*' .age.key)
           printf '%s\n' >.sops.yaml \
             'creation_rules:' \
             '  - path_regex: ^secrets/.*\.sops\.yaml$' \
-            "    age: $recipient" \
+            "    age: $operator" \
             '  - path_regex: ^manifests/.*\.(ya?ml|json)$' \
             '    encrypted_regex: ^(data|stringData)$' \
-            "    age: $recipient"
+            "    age: $operator,$cluster"
+          echo "Back up $keys, the only key that decrypts secrets/, and .age.key, the cluster's key for manifests/."
         fi
       - test -e {{.SECRETS}} || {{.HELIX}} secrets generate k3s-token
       - grep -q '^agent-token:' {{.SECRETS}} || {{.HELIX}} secrets generate agent-token
@@ -124,7 +125,7 @@ tasks:
 
   upgrade:status:
     desc: Show the progress of an upgrade, for example  task upgrade:status -- --watch
-    cmds: ['{{.HELIX}} upgrade status {{.CLI_ARGS}}']
+    cmds: ['{{.HELIX}} upgrade status {{.CLI_ARGS}} || test "$?" = 2']   # 2 means that it is in progress
 
   secrets:
     desc: Find secrets that must not be committed

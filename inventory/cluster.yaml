@@ -28,7 +28,7 @@ kubeconfig: .helix-infra/kubeconfig
 
 secrets:                          # "task setup" creates both files
   files: [secrets/cluster.sops.yaml]
-  identity: .age.key
+  identity: .age.key              # the cluster's key, which decrypts only manifests/
   bootstrap: { namespace: flux-system, name: sops-age }   # the Secret from which Flux reads the key
 
 manifests:

@@ -44,11 +44,8 @@ package struct TarArchive {
   ///
   /// An existing file is never replaced, and a failed write leaves no partial file.
   package func create(at path: String) throws(Diagnostic) {
-    do {
-      try LocalFile.create(path, gzipped(bytes + Self.zeros(2 * Self.blockSize)))
-    } catch {
-      throw Self.unwritableError(path, error)
-    }
+    try OwnerOnlyFile.write(
+      gzipped(bytes + Self.zeros(2 * Self.blockSize)), to: path, existing: .refuse)
   }
 
   private mutating func add(_ path: String, type: String, _ text: String) {

@@ -12,10 +12,9 @@ extension TerminalSize {
   /// Returns nil if the descriptor is not a terminal, or has no size.
   init?(of descriptor: Int32) {
     var size = winsize()
-    guard ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 1, size.ws_row > 2 else {
-      return nil
-    }
-    self.init(width: Int(size.ws_col), height: Int(size.ws_row))
+    guard ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 1 else { return nil }
+    self.init(
+      width: Int(size.ws_col), height: size.ws_row > 2 ? Int(size.ws_row) : Self.standard.height)
   }
 }
 

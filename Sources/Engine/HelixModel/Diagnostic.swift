@@ -58,9 +58,10 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
     _ summary: String, reason: String? = nil, remedy: Remedy? = nil, at place: Place? = nil,
     evidence: Evidence? = nil, severity: Severity = .error
   ) {
-    self.summary = summary
-    self.reason = reason
-    self.remedy = remedy
+    // A message often quotes a setting, in which a user may have put a key by mistake.
+    self.summary = PrivateKeys.hidden(in: summary)
+    self.reason = reason.map(PrivateKeys.hidden)
+    self.remedy = remedy?.mapText(PrivateKeys.hidden)
     self.place = place
     self.evidence = evidence
     self.severity = severity

@@ -168,7 +168,6 @@ extension FixCommand {
   package static func set(_ path: String, in file: String) -> Self {
     Self("secrets set", [file, path])
   }
-  package static func rotateDataKey(of file: String) -> Self { Self("secrets rotate", [file]) }
 
   package static func encrypt(_ file: String, options: [String] = []) -> Self {
     Self("secrets encrypt", ["-i"] + options + [file])

@@ -28,6 +28,8 @@ package struct Host: Sendable {
 package struct Connection: Sendable, Hashable {
   /// `ansible_host`, or the host's name.
   package var address: String
+  /// The `HostName` that the SSH configuration gives `address`; nil unless that is an alias of a cluster member.
+  package var aliasTarget: String?
   /// `ansible_port`; nil uses ssh's configuration.
   package var port: Int?
   /// `ansible_user`; nil uses ssh's configuration.

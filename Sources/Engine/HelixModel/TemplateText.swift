@@ -13,11 +13,17 @@ package struct SecretName: Hashable, Sendable, Codable, RawRepresentable {
   /// Returns the name of a file that is entirely encrypted with ansible-vault.
   package static func vaulted(file: String) -> SecretName { SecretName(vaultPrefix + file) }
 
-  package var isVaulted: Bool { rawValue.hasPrefix(Self.vaultPrefix) }
+  /// The mapping of the credentials that were passed with `-e`.
+  package static let commandLine = SecretName("--extra-vars")
+
+  package var isFromCommandLine: Bool { rawValue.hasPrefix(Self.commandLine.rawValue) }
+
+  /// Whether the secret is an Ansible variable, which a delegated play can also read.
+  package var isVaulted: Bool { rawValue.hasPrefix(Self.vaultPrefix) || isFromCommandLine }
 
   /// The file that contains this ansible-vault secret; nil for other secrets.
   package var vaultedFile: String? {
-    guard isVaulted else { return nil }
+    guard rawValue.hasPrefix(Self.vaultPrefix) else { return nil }
     let place = rawValue.dropFirst(Self.vaultPrefix.count)
     if let path = place.firstRange(of: "[\"") { return String(place[..<path.lowerBound]) }
     let parts = place.split(separator: ":", omittingEmptySubsequences: false)

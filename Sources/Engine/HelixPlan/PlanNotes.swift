@@ -5,6 +5,8 @@ package import HelixModel
 /// The notes are not saved, because `apply` plans again before it runs a saved plan.
 package struct PlanNotes: Sendable {
   package var goals: [Goal] = []
+  /// The things on the hosts that the files do not declare, with a description; only `drift` reports them.
+  package var undeclared: [ResourceAddress: String] = [:]
   /// The changes triggered only by other changes, such as a hook, or a restart after a file update.
   package var triggeredChanges: Set<ResourceAddress> = []
   /// The hosts whose facts could not be read, with the reason.
@@ -28,9 +30,12 @@ package struct PlanNotes: Sendable {
     let address = resource.address
     // Ignore errors here, because the comparison has already reported any unreadable fact.
     if let goal = try? resource.goal(outcome, &facts) { goals.append(goal) }
-    if case .change(let change) = outcome, resource.isTriggeredChange(change, facts) {
+    if case .change(let change) = outcome,
+      change.isUncompared || resource.isTriggeredChange(change, facts)
+    {
       triggeredChanges.insert(address)
     }
+    undeclared.merge(resource.undeclared(&facts)) { first, _ in first }
     if case .change(let change) = outcome, change.hasAdjustableConcurrency {
       adjustableConcurrency = change.rollout?.concurrency
     }

@@ -25,6 +25,7 @@ package struct Planner {
   ) throws(Diagnostics) -> Plan {
     var planner = Planner(
       facts: FactReader(observation: observation, fingerprints: fingerprints), approval: approval)
+    planner.facts.declaredAddresses = Set(desired.resources.map(\.address))
     let stages = desired.stages.map { stage in
       ComparedStage(title: stage.title, items: stage.items.map { planner.compare($0) })
     }

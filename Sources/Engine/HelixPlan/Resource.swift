@@ -52,6 +52,8 @@ package protocol Resource: Sendable {
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; there is then no goal.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal?
+  /// Returns what exists next to the resource without being declared, which is drift although no plan changes it.
+  func undeclared(_ facts: inout FactReader) -> [ResourceAddress: String]
   /// Returns whether the change is triggered only by another change, and so does not count as drift.
   func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool
 }
@@ -74,6 +76,7 @@ extension Resource {
   package func goal(
     _ outcome: ComparisonOutcome, _ facts: inout FactReader
   ) throws(Diagnostic) -> Goal? { nil }
+  package func undeclared(_ facts: inout FactReader) -> [ResourceAddress: String] { [:] }
   package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { false }
 }
 

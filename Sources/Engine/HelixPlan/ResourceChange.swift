@@ -40,6 +40,8 @@ package struct ResourceChange: Sendable {
   package var confirmationReason: Diagnostic?
   /// The data that the change destroys; `Approval` asks for consent to it.
   package var losses: [DataLoss] = []
+  /// Whether the current state is unknown, so that the change is no evidence of drift.
+  package var isUncompared: Bool = false
   /// Whether the user's command names this change, as `node remove` does, so that any approval is consent to `losses`.
   package var isLossRequested = false
   package var warnings: [Diagnostic]

@@ -15,6 +15,8 @@ package struct Program {
     package var status: Int
     package var output: [UInt8]
     package var errors: [UInt8]
+    /// Whether output beyond `outputLimit` was dropped.
+    package var isTruncated: Bool = false
   }
 
   package enum Failure: Error {
@@ -49,10 +51,10 @@ package struct Program {
 
   /// Runs the program and blocks until it exits; `onLine` receives each line of stdout as it arrives.
   ///
-  /// `onTimeout` receives the stderr so far when the deadline passes.
+  /// `onTimeout` receives the output so far when the deadline passes.
   package func run(
     until deadline: ContinuousClock.Instant? = nil, isCancelled: () -> Bool = { false },
-    onLine: ((ArraySlice<UInt8>) -> Void)? = nil, onTimeout: ((String) -> Void)? = nil
+    onLine: ((ArraySlice<UInt8>) -> Void)? = nil, onTimeout: ((Result) -> Void)? = nil
   ) throws(Failure) -> Result {
     var lineStart = 0
     var streams = try ChildProcessStreams(input)
@@ -70,7 +72,7 @@ package struct Program {
     while true {
       if isCancelled() { throw streams.terminate(hasOwnSession, .cancelled) }
       if let deadline, ContinuousClock.now >= deadline {
-        onTimeout?(String(decoding: streams.errors.bytes, as: UTF8.self))
+        onTimeout?(streams.result(status: 0))
         throw streams.terminate(hasOwnSession, .timedOut)
       }
       streams.waitUntilReady()
@@ -86,7 +88,7 @@ package struct Program {
         }
       }
       if let status {
-        return Result(status: status, output: streams.output.bytes, errors: streams.errors.bytes)
+        return streams.result(status: status)
       }
     }
   }
@@ -105,6 +107,12 @@ private struct ChildProcessStreams: ~Copyable {
   private var unsentInput: ArraySlice<UInt8> = []
   var output = OutputPipe()
   var errors = OutputPipe()
+
+  func result(status: Int) -> Program.Result {
+    Program.Result(
+      status: status, output: output.bytes, errors: errors.bytes,
+      isTruncated: output.isTruncated || errors.isTruncated)
+  }
 
   init(_ input: Program.Input) throws(Program.Failure) {
     do throws(SystemError) {
@@ -211,6 +219,7 @@ private struct OutputPipe {
   private(set) var descriptor: Int32 = -1
   private(set) var bytes: [UInt8] = []
   var limit = Int.max
+  private(set) var isTruncated: Bool = false
 
   /// Creates the pipe and returns its write end.
   ///
@@ -238,7 +247,10 @@ private struct OutputPipe {
     while descriptor >= 0 {
       let count = Glibc.read(descriptor, &buffer, buffer.count)
       if count > 0 {
+        if count > limit - bytes.count { isTruncated = true }
         bytes += buffer.prefix(min(count, limit - bytes.count))
+        // A program that writes faster than this loop reads must not keep it from noticing the deadline.
+        if isTruncated { return }
       } else if count == 0 || (errno != EINTR && errno != EAGAIN) {
         close(descriptor)
         descriptor = -1

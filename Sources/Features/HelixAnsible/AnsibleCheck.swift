@@ -154,6 +154,15 @@ struct AnsibleFailure {
         remedy: "pass --vault-password-file FILE, or set vault_password_file in ansible.cfg",
         at: source.map { .source($0) })
     }
+    if let first, let name = first.firstMatch(of: #/resolve module/action '(\w+\.\w+)\./#)?.1,
+      name != "ansible.builtin"
+    {
+      return Diagnostic(
+        first, reason: "Ansible needs the collection of every module in a delegated play",
+        remedy:
+          "check the module's name, or install its collection: \(.shell("ansible-galaxy collection install \(name)"))",
+        at: source.map { .source($0) })
+    }
     return Diagnostic(
       first ?? "ansible-playbook failed with exit status \(status)",
       reason: first == nil ? lines.last : "ansible-playbook rejected the playbook",

@@ -11,13 +11,16 @@ package struct AnsibleOptions: Sendable, Hashable {
   package var tags: [String]
   package var skipTags: [String]
   package var extraVariables: [String]
+  /// The names of the modules that run without Ansible.
+  package var nativeModules: [String]
   /// The built-in roles, for which Ansible receives empty stubs.
   package var builtInRoles: [RoleSpec]
 
   package init(
     inventory: [String], playbooks: [String], limit: String?, tags: [String], skipTags: [String],
-    extraVariables: [String], builtInRoles: [RoleSpec]
+    extraVariables: [String], builtInRoles: [RoleSpec], nativeModules: [String] = []
   ) {
+    self.nativeModules = nativeModules
     self.inventory = inventory
     self.playbooks = playbooks
     self.limit = limit
@@ -53,6 +56,10 @@ struct AnsibleCommand: Sendable {
       .ansibleSetup,
       [
         "helix_roles": roles.joined(separator: " "),
+        "helix_modules": options.nativeModules.filter {
+          $0.contains(".") && !$0.hasPrefix("ansible.builtin.") && !$0.hasPrefix("ansible.legacy.")
+        }.joined(separator: " "),
+
         "helix_plays": positions.joined(separator: " "),
         "helix_servers": servers.map(\.rawValue).joined(separator: " "),
         "helix_decryptions_py": Script.decryptionsPy.source,

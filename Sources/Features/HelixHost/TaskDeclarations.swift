@@ -15,6 +15,7 @@ package struct TaskDeclarations {
   private var earlierResources: [HostName: [ResourceAddress]] = [:]
   private var refreshes = PackageRefreshes()
   private var conflicts = TaskConflicts()
+  private var equivalentPathError: Diagnostic?
 
   package init() {}
 
@@ -48,6 +49,17 @@ package struct TaskDeclarations {
       conflicts.add(call, address)
       return
     }
+    // Swift compares strings by canonical equivalence, but a host has a file for each spelling.
+    if let known = calls.index(forKey: address),
+      ExactText(calls[known].key.name) != ExactText(address.name)
+    {
+      equivalentPathError = Diagnostic(
+        "\"\(address.name)\" has two Unicode spellings",
+        reason:
+          "this task and the one at \(first.location) name files that differ only in their normalization",
+        remedy: "rename or delete one of the files", at: call.location)
+      return
+    }
     let merged = merge(call, first, address)
     calls[address] = merged
     mergedTasks[address] = merged
@@ -63,7 +75,8 @@ package struct TaskDeclarations {
 
   /// Merges tasks for the same resource, and groups lockout-protected files with their service.
   package func mergingAndGroupingTasks(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
-    ConnectionGuard.groupingFilesWithServices(try mergingTasks(stages))
+    if let equivalentPathError { throw Diagnostics(equivalentPathError) }
+    return ConnectionGuard.groupingFilesWithServices(try mergingTasks(stages))
   }
 
   private func mergingTasks(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {

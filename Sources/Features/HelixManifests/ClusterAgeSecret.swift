@@ -5,20 +5,14 @@ import HelixSpec
 
 /// The Secret that contains Flux's age identities.
 ///
-/// Identities are written only if they pass the decryption check. If `secrets.identity` is set, they come from that
-/// file. Otherwise they come from the current operator, and `Policy` determines whether they replace the installed
-/// identities.
+/// The identities come only from the file in `secrets.identity`, and are written only if they pass the decryption
+/// check. A personal key would also decrypt the operator's other projects.
 struct ClusterAgeSecret: Resource {
-  enum Policy {
-    /// Keeps all installed identities.
-    ///
-    /// The operator's identities are added only if the installed identities cannot decrypt any file.
-    case keep
-    /// Replaces the installed identities with the operator's identities.
-    case replace
-  }
+  /// What to do with an existing Secret on a machine without the project's key.
+  enum Policy { case keep, refuse }
 
   static let dataKey = "age.agekey"
+
   private let secret: ClusterSecret
   private let policy: Policy
 
@@ -44,39 +38,21 @@ struct ClusterAgeSecret: Resource {
     if case .available(let host) = availability { live = try facts.read(secret.fact, on: host) }
     // Read this machine's identities without recording a dependency on them. A saved plan that leaves the Secret
     // unchanged then stays valid for operators with other identities.
-    guard let check = facts.observation.identities, let personal = check.personal else {
+    guard let missing = facts.observation.identities?.missingKey else {
       let own = try facts.identityCheck().fingerprints
-      return try planWrite(secret, losing: live?.identities.subtracting(own).count ?? 0, &facts)
+      return try planWrite(losing: live?.identities.subtracting(own).count ?? 0, &facts)
     }
+    guard policy == .keep else { return .refused(missing) }
     if case .unavailable(let diagnostic) = availability { return .deferred(diagnostic) }
-    let keys = InstalledAgeKeys(live, of: secret, check: check, personal: personal)
-    let warning = Self.combinedDiagnostic(keys.warnings)
-    var writer = secret
-    if policy == .keep {
-      if keys.mayDecryptFiles {
-        return .unchanged(reason: "only secrets bootstrap changes its keys", warning: warning)
-      }
-      if live?.identitiesByEntry[Self.dataKey] != nil { writer.existingSecretPolicy = .append }
-      // Keep any existing Secret, because the plan cannot read it while the cluster is stopped.
-      if case .starting = availability { writer.existingSecretPolicy = .keep }
-    }
-    let removed = writer.existingSecretPolicy == .replace ? keys.replacedKeys : []
-    switch try planWrite(writer, losing: removed.count { keys.mayBeNeeded($0) }, &facts) {
-    case .change(var change):
-      if live != nil { change.fields += keys.fields(removing: removed) }
-      change.warnings.append(projectKeyAdvice(personal))
-      change.warnings += keys.unrelatedKeyWarnings(except: removed)
-      return .change(change)
-    case .unchanged(let reason, _): return .unchanged(reason: reason, warning: warning)
-    case let other: return other
-    }
+    return live == nil
+      ? .deferred(missing) : .unchanged(reason: "only the key in secrets.identity replaces it")
   }
 
   /// Compares the Secret with this machine's identities.
   ///
   /// The change is refused if it would leave Flux unable to decrypt a file.
   private func planWrite(
-    _ secret: ClusterSecret, losing lost: Int, _ facts: inout FactReader
+    losing lost: Int, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
     let check = try facts.identityCheck()
     if let problem = Self.combinedDiagnostic(check.problems) { return .refused(problem) }
@@ -99,16 +75,6 @@ struct ClusterAgeSecret: Resource {
         remedy:
           "append the old identity to your key file, or first re-encrypt the files for the new one:"
           + " \(.updateKeys(of: check.closedFiles))", at: .resource(address)))
-  }
-
-  private func projectKeyAdvice(_ personal: IdentityCheck.PerOperatorIdentities) -> Diagnostic {
-    Diagnostic(
-      "the cluster gets a private key from \(personal.source ?? "this machine"); a project key is safer",
-      reason: "anyone who can read the Secret can decrypt everything that is encrypted for this"
-        + " key, also in other projects",
-      remedy: "generate a key with \(.keygen(to: ".age.key")), add its public key to"
-        + " .sops.yaml, and set secrets.identity in cluster.yaml",
-      at: .resource(address), severity: .warning)
   }
 
   private static func combinedDiagnostic(_ diagnostics: [Diagnostic]) -> Diagnostic? {

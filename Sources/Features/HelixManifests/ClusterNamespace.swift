@@ -48,7 +48,7 @@ struct ClusterNamespace: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return .change(creationChange(on: host))
+    case .starting(let host): return try api.unreadObjectChange(creationChange(on: host), &facts)
     case .available(let host):
       switch try facts.read(phaseFact, on: host) {
       case nil: return .change(creationChange(on: host))

@@ -125,7 +125,8 @@ package struct ClusterObject: Resource {
     }
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return .change(creationChange(.cluster, on: host))
+    case .starting(let host):
+      return try api.unreadObjectChange(creationChange(.cluster, on: host), &facts)
     case .available(let host):
       if try isHandedOver(&facts, on: host) {
         return .unchanged(reason: "object was handed over to another manager")

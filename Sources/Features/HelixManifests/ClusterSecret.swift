@@ -23,7 +23,7 @@ struct ClusterSecret: Resource {
   var handedOverPath: String = ""
 
   /// The action to take if the Secret already exists.
-  enum ExistingSecretPolicy: String { case replace, keep, append }
+  enum ExistingSecretPolicy: String { case replace, keep }
 
   var address: ResourceAddress {
     ResourceAddress(.cluster, kind: Self.kind, name: "\(manifest.namespace)/\(manifest.name)")
@@ -45,7 +45,8 @@ struct ClusterSecret: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return .change(try creationChange(on: host, &facts))
+    case .starting(let host):
+      return try api.unreadObjectChange(creationChange(on: host, &facts), &facts)
     case .available(let host):
       guard let live = try facts.read(fact, on: host) else {
         return .change(try creationChange(on: host, &facts))

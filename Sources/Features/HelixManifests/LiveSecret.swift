@@ -12,10 +12,6 @@ struct LiveSecret: Sendable, Hashable {
   var values: [String: String]
   /// Keyed fingerprints of the age identities in the entries that Flux reads.
   var identities: Set<String>
-  /// The fingerprints of the age identities, by data key.
-  var identitiesByEntry: [String: [String]]
-  /// The public key in each identity's comment, by the identity's fingerprint.
-  var recipients: [String: String]
   /// An object with only the Secret's `metadata.managedFields`.
   var ownership: Mapping
   var labels: [String: String]
@@ -65,19 +61,11 @@ struct LiveSecret: Sendable, Hashable {
         "cannot read the Secret from the API server",
         remedy: "check that the API server is ready: \(.status)")
     }
-    let identities = lines.all("identity").map { $0.split(separator: " ").map(String.init) }
-    var entries: [String: [String]] = [:]
-    var recipients: [String: String] = [:]
-    for cells in identities where cells.count > 1 {
-      entries[cells[1], default: []].append(cells[0])
-      if cells.count > 2 { recipients[cells[0]] = cells[2] }
-    }
     let managers = lines["managers"] ?? "[]"
     let ownership = try JSONReader.read(#"{"metadata":{"managedFields":\#(managers)}}"#).mapping
     return LiveSecret(
       type: type, values: parseKeyValuePairs(lines.all("value")),
-      identities: Set(identities.compactMap(\.first)),
-      identitiesByEntry: entries, recipients: recipients, ownership: ownership ?? Mapping(),
+      identities: Set(lines.all("identity")), ownership: ownership ?? Mapping(),
       labels: parseKeyValuePairs(lines.all("label")),
       annotations: parseKeyValuePairs(lines.all("annotation")),
       hasLastApplied: lines.has("copied"), isImmutable: lines.has("immutable"))

@@ -67,7 +67,7 @@ package enum SOPSAgeRole: BuiltInRole {
 
 /// The operation behind `secrets bootstrap`.
 ///
-/// It runs `SOPSAgeRole` with permission to replace the cluster's age identities.
+/// It runs `SOPSAgeRole`, and requires the project's key.
 package struct SecretsBootstrap: ClusterOperation {
   package init() {}
 
@@ -75,6 +75,6 @@ package struct SecretsBootstrap: ClusterOperation {
     for spec: ClusterSpec, in inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
     let call = RoleCall(role: SOPSAgeRole.role.name, hosts: [], location: spec.location)
-    return try SOPSAgeRole.resources(for: call, inventory: inventory, policy: .replace)
+    return try SOPSAgeRole.resources(for: call, inventory: inventory, policy: .refuse)
   }
 }

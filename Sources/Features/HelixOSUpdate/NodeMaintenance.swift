@@ -52,6 +52,12 @@ extension NodeMaintenance {
     return [FactQuery(InstalledBinary.fact, on: node.host)] + budgets
   }
 
+  package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
+    [FactQuery(MachineFacts.localBootID, on: .controller)]
+      + (facts.observation.value(of: MachineFacts.fact, on: node.host) == nil
+        ? [FactQuery(MachineFacts.fact, on: node.host)] : [])
+  }
+
   /// Plans the work, or defers it if the node cannot be taken out of service.
   func outcome(
     of work: MaintenanceWork, _ context: NodeContext, _ facts: inout FactReader
@@ -63,6 +69,17 @@ extension NodeMaintenance {
       ?? context.clusterState.runningUpgradeJobError(on: node)
     {
       return .deferred(diagnostic)
+    }
+    if work.reboots,
+      let own = facts.observation.value(of: MachineFacts.localBootID, on: .controller),
+      own == facts.observation.value(of: MachineFacts.fact, on: node.host)?.bootID
+    {
+      return .deferred(
+        Diagnostic(
+          "cannot reboot \(node.host), on which helix-infra is running",
+          reason: "the reboot would end the run",
+          remedy: "run the command on another machine, or drain and reboot this node manually",
+          at: node.place))
     }
     let drain = try drain.awaitingBudgets(on: server, &facts)
     let others = try HealthGate.otherNodesReady(after: node, context.clusterState, &facts)

@@ -32,6 +32,10 @@ package struct K3sPreflight: NodeResource {
     dataDirectoryFact.map { [FactQuery($0, on: node.host)] } ?? []
   }
 
+  package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
+    JoinAddressCheck(node, &facts)?.fact.map { [FactQuery($0, on: node.host)] } ?? []
+  }
+
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let first = try results(&facts).first { return first.outcome }
     let machine = try facts.read(MachineFacts.fact, on: node.host)
@@ -94,6 +98,9 @@ package struct K3sPreflight: NodeResource {
       try SettingChecks(node, &facts).problems(isNewNode: isNewNode, peers),
       try FirewallCheck.problems(of: node, isNewNode: isNewNode, &facts),
       BackupSettings(node, clusterState, facts.observation).problems,
+      isNewNode
+        ? [JoinAddressCheck(node, &facts)?.problem(facts.observation)].compactMap(\.self) : [],
+      [try sharedHostname(machine, &facts)].compactMap(\.self),
     ]
     return problems.joined().map { problem in
       PreflightResult(
@@ -150,6 +157,29 @@ extension K3sPreflight {
         "on all but one of these hosts, run as root:"
         + " \(.shell("rm /etc/machine-id; systemd-machine-id-setup; reboot"))"
     )
+  }
+
+  /// Servers identify themselves in leader elections by their hostnames (rancher/wrangler pkg/leader/leader.go).
+  private func sharedHostname(_ machine: MachineFacts, _ facts: inout FactReader) throws(Diagnostic)
+    -> HostProblem?
+  {
+    guard node.role == .server, !machine.hostname.isEmpty else { return nil }
+    let hosts: [HostName] = node.cluster.servers.map(\.host).filter {
+      facts.observation.value(of: MachineFacts.fact, on: $0)?.hostname == machine.hostname
+    }
+    // A task may be about to rename the hosts.
+    guard hosts.count > 1, hosts.last == node.host,
+      hosts.allSatisfy({
+        facts.changing("hostname", on: $0).isEmpty && !facts.mayChange(["/etc/hostname"], on: $0)
+      })
+    else { return nil }
+    return node.problem(
+      "hostname", "\(shortList(hosts.map(\.rawValue))) have the same hostname, \(machine.hostname)",
+      reason:
+        "each would act as the leader of k3s's controllers, which can make Helm Jobs restart repeatedly",
+      remedy:
+        "give each server its own hostname, for example with the hostname module, and restart k3s",
+      fixedBy: [], blocks: .noNode)
   }
 
   private func clockSkew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {

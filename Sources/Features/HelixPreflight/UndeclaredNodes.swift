@@ -19,6 +19,13 @@ struct UndeclaredNodes: Resource {
       .filter { !declared.contains($0.key) && $0.value.pool == nil }.keys.sorted()
   }
 
+  func undeclared(_ facts: inout FactReader) -> [ResourceAddress: String] {
+    let addresses = ((try? names(&facts)) ?? []).map {
+      ResourceAddress(.cluster, kind: "node", name: $0)
+    }
+    return Dictionary(uniqueKeysWithValues: addresses.map { ($0, "node is not in the inventory") })
+  }
+
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let names = try names(&facts)
     let list = shortList(names)
@@ -29,7 +36,8 @@ struct UndeclaredNodes: Resource {
         "\(list) \(verb) in cluster \(cluster.name) but not in the inventory",
         reason: "helix-infra does not compare or change nodes that are not in the inventory",
         remedy:
-          "add the host to the inventory, or remove the node: \(.remove([names[0]]))",
+          "add the host to the inventory, which a running node also needs for its removal; then, or once it is NotReady, remove it with:"
+          + " \(.remove([names[0]]))",
         severity: .warning))
   }
 }

@@ -12,11 +12,11 @@ struct NodeConverter {
   private let scalarDecoder: YAMLScalar
   private let dialect: Dialect
   private let locations: [SourceLocation]
-  /// The limit on expanded values, since nested aliases can expand a small file to billions.
-  ///
-  /// A file without aliases has fewer values than characters, so it never reaches the limit.
-  private let maxNodes: Int
-  private var nodeCount = 0
+  /// The approximate number of bytes that aliases may still add; nested aliases can expand a small file to gigabytes.
+  private var expansionBudget: Int
+  private var aliasDepth: Int = 0
+  /// The scalars that aliases refer to, by index, so that a large one is converted once.
+  private var repeatedScalars: [Int: YAMLNode] = [:]
   /// The nesting depth of the current node, including levels added by aliases.
   private var depth = 0
   private var exceedsLimit = false
@@ -32,7 +32,7 @@ struct NodeConverter {
     self.tree = tree
     self.dialect = dialect
     scalarDecoder = YAMLScalar(text: text, isJSON: isJSON)
-    maxNodes = 100_000 + 10 * bytes.count
+    expansionBudget = min(256 << 20, 16 << 20 + 100 * bytes.count)
     var cursor = LocationCursor(file: file, bytes: bytes)
     locations = tree.nodes.indices.map { index in
       let place = cursor.location(of: Self.startOffset(of: index, in: tree))
@@ -65,19 +65,29 @@ struct NodeConverter {
   /// Converts the syntax node at an index.
   mutating func convert(_ index: Int) -> YAMLNode {
     let place = locations[index]
-    nodeCount += 1
     let kind = tree.nodes[index].kind
+    if aliasDepth > 0 {
+      expansionBudget -=
+        64 + (kind == .scalar ? tree.nodes[index].end - tree.nodes[index].start : 0)
+    }
     let levels = kind == .list || kind == .map ? 1 : 0
     depth += levels
     defer { depth -= levels }
-    if !exceedsLimit, nodeCount > maxNodes { reportExpansionLimit(at: place) }
+    if !exceedsLimit, expansionBudget < 0 { reportExpansionLimit(at: place) }
     if !exceedsLimit, depth > TextLimit.maxDepth { reportDepthLimit(at: place) }
     guard !exceedsLimit else { return YAMLNode(.null, at: place) }
     let tag = tree.extras[index]?.expandedTag ?? ""
     switch kind {
-    case .alias: return tree.extras[index]?.target.map { convert($0) } ?? YAMLNode(.null, at: place)
+    case .alias:
+      aliasDepth += 1
+      defer { aliasDepth -= 1 }
+      return tree.extras[index]?.target.map { convert($0) } ?? YAMLNode(.null, at: place)
     case .scalar:
-      return isManifest ? convertManifestScalar(index) : convert(scalar: index, tag, at: place)
+      if let known = repeatedScalars[index] { return known }
+      let node: YAMLNode =
+        isManifest ? convertManifestScalar(index) : convert(scalar: index, tag, at: place)
+      if aliasDepth > 0 { repeatedScalars[index] = node }
+      return node
     case .list:
       if !["", "!", "tag:yaml.org,2002:seq"].contains(tag) { reportUnknown(tag, at: place) }
       return YAMLNode(.list(children(of: index).map { convert($0) }), at: place)
@@ -123,7 +133,7 @@ struct NodeConverter {
     problems.append(
       Diagnostic(
         "this file expands to too many values",
-        reason: "nested aliases multiply the values",
+        reason: "each alias repeats the values that it refers to",
         remedy: "use fewer aliases, or split the file", at: place))
   }
 }

@@ -24,12 +24,29 @@ struct SyntaxProblem {
     let indentation = bytes[lineStart(of: offset)...].prefix { $0 == 0x20 || $0 == 0x09 }
     if let tab = indentation.firstIndex(of: 0x09) { return tabCharacterError(at: tab) }
     if error.problem == .tab { return tabCharacterError(at: offset) }
+    if let space = noBreakSpace(near: offset) {
+      return Diagnostic(
+        "a no-break space (U+00A0) is not a space in YAML",
+        reason: "text that is copied from a web page often has them",
+        remedy: "replace it with an ordinary space", at: location(space))
+    }
     let isAfterBareLine = error.problem == .misplacedValue && previousLineLacksKey(offset)
     let message = message(for: isAfterBareLine ? .keyWithoutColon : error.problem, at: offset)
     return Diagnostic(
       message?.summary ?? error.reason,
       reason: message?.reason ?? error.container.map(contextDescription),
       remedy: message?.remedy ?? "correct the YAML syntax at this position", at: location(offset))
+  }
+
+  /// Returns the offset of a no-break space that stands for indentation or follows an indicator, on this or the previous line.
+  private func noBreakSpace(near offset: Int) -> Int? {
+    let start: Int = lineStart(of: max(0, lineStart(of: offset) - 1))
+    let end: Int = bytes[min(offset, bytes.count)...].firstIndex(of: 0x0A) ?? bytes.count
+    return (start..<end).first { index in
+      bytes[index...].starts(with: [0xC2, 0xA0])
+        && (index == 0 || "\n :-".utf8.contains(bytes[index - 1])
+          || bytes[(index + 2)...].first == UInt8(ascii: ":"))
+    }
   }
 
   private func location(_ offset: Int) -> SourceLocation {

@@ -57,27 +57,6 @@ extension EndToEndTests {
       try expectUnverifiedIdentityRefused()
     }
 
-    @Test("does not install unrelated keys from the operator's key file")
-    func unrelatedKey() throws {
-      _ = try lab.shell("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
-      _ = try prepareSecrets()
-      let projectKey = try readAgeIdentity()
-      try FileManager.default.removeItem(at: fileURL(".age.key"))
-      try #require(try workingCopy.helix("secrets", "keygen").status == 0)
-      let unrelated = try readAgeIdentity()
-      try FileManager.default.removeItem(at: fileURL(".age.key"))
-      try workingCopy.editClusterFile { $0 = $0.replacing("  identity: .age.key\n", with: "") }
-      try workingCopy.writeSecret("sops/age/keys.txt", "\(unrelated)\n\(projectKey)")
-
-      let home = "XDG_CONFIG_HOME=\(fileURL("secrets").path)"
-      let applied = try workingCopy.runInLab(
-        "env", [home, helixInfra, "secrets", "bootstrap", "--auto-approve"])
-      try #require(applied.status == 0, "\(applied.all)")
-      let installed = try readSecretField("sops-age", "{.data.age\\.agekey}|base64 -d")
-      #expect(installed.contains(projectKey))
-      #expect(!installed.contains(unrelated))
-    }
-
     /// Checks that manual changes to a Secret appear in the plan and are reverted.
     private func expectManualChangesReverted() throws {
       let changed = try lab.shell(

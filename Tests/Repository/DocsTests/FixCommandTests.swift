@@ -25,7 +25,7 @@ struct FixCommandTests {
       to: "a", options: ["--planned", "--snapshot", "s", "--backup", "b", "--skip-checks"]),
     .failback(from: "a", options: ["--place", "home"]), .keygen, .secretsCheck, .secretsDoctor,
     .secretsBootstrap, .keygen(to: "a"), .generate("a"), .edit("a"), .view("a"),
-    .set(#"["a"]"#, in: "b"), .rotateDataKey(of: "a"),
+    .set(#"["a"]"#, in: "b"),
     .encrypt("a", options: ["--input-type", "yaml"]),
     .decrypt("a", options: ["--input-type", "yaml"]), .updateKeys(of: ["a"]),
   ]

@@ -1,3 +1,4 @@
+import HelixYAML
 import HelixModel
 
 /// Encrypts a document's values and computes its MAC.
@@ -51,6 +52,21 @@ struct DocumentEncryptor {
       if !value.isComment { encryptedValueCount += 1 }
       replacements[index] = .ciphertext(encrypted)
     }
+  }
+
+  /// Throws if a value of a plaintext file would be decrypted as another text; call it after `run`.
+  func refuseRespelledValues() throws(SOPSProblem) {
+    let items: [SOPSItem] = replacements.keys.sorted().map { text.items[$0] }.filter(\.isRespelled)
+    guard !items.isEmpty else { return }
+    throw .obstacles(
+      items.prefix(TextLimit.maxReportedProblems).map { item in
+        Diagnostic(
+          "encryption would change the value of \(item.path.sopsPath)",
+          reason:
+            "SOPS stores a number, Boolean or time without its spelling, so 012345 becomes 5349, and 1.10 becomes 1.1",
+          remedy: "put the value in quotes to keep its text, or write it in its usual form",
+          at: item.location)
+      })
   }
 
   /// Marks the items whose ciphertexts are written without quotes, to match the original file.

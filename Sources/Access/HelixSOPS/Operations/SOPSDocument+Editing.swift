@@ -15,6 +15,7 @@ extension SOPSDocument {
     try encryptor.run(
       values: { text.items[$0].value }, existingCiphertext: { former.ciphertextsByIndex[$0] },
       random: &random)
+    try encryptor.refuseRespelledValues()
     encryptor.write(unquoted: former.unquotedIndices)
     guard encryptor.selectedValueCount > 0 else {
       throw .nothingSelected(encrypted.metadata.rule, file: file)

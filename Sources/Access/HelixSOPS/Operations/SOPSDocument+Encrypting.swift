@@ -53,6 +53,7 @@ extension SOPSDocument {
     let dataKey = DataKey(random: &random)
     var encryptor = DocumentEncryptor(text, dataKey, metadata)
     try encryptor.run(values: { text.items[$0].value }, random: &random)
+    try encryptor.refuseRespelledValues()
     guard encryptor.encryptedValueCount > 0 else {
       throw .nothingSelected(metadata.rule, file: file)
     }

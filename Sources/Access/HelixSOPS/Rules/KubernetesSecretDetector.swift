@@ -1,3 +1,5 @@
+import HelixModel
+
 /// Distinguishes the values in Kubernetes Secrets from the values under `data` in other Kubernetes objects.
 ///
 /// A selection rule that matches `data` is assumed to target only Secrets. For an example, see
@@ -14,8 +16,9 @@ struct KubernetesSecretDetector {
       let place = item.path
       if place == [.key("apiVersion")] { versionedDocuments.insert(item.document) }
       guard place.last == .key("kind"), case .text(let kind) = item.value else { continue }
-      kinds[item.document, default: [:]][Array(place.dropLast())] = String(
-        decoding: kind, as: UTF8.self)
+      let name = String(decoding: kind, as: UTF8.self)
+      kinds[item.document, default: [:]][Array(place.dropLast())] =
+        resemblesSecretKind(name) ? "Secret" : name
     }
   }
 

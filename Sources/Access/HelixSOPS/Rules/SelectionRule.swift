@@ -125,6 +125,15 @@ extension EncryptedDocument {
 }
 
 extension SOPSText {
+  /// Makes the matching values count as empty.
+  package mutating func emptyValues(where matches: (String) -> Bool) {
+    let found: [Int] = items.indices.filter { index in
+      guard case .text(let bytes) = items[index].value, bytes.count < 200 else { return false }
+      return matches(String(decoding: bytes, as: UTF8.self))
+    }
+    for index in found { items[index].value = .text([]) }
+  }
+
   /// Returns the locations of the plaintext values that `rule` would encrypt.
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)

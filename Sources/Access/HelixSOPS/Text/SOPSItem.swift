@@ -13,6 +13,8 @@ package struct SOPSItem: Sendable {
   /// The stored value, either plaintext or a ciphertext string.
   package var value: SOPSValue
   package var location: SourceLocation
+  /// Whether decryption would write another text than the file has, such as `5349` for `012345`.
+  var isRespelled: Bool = false
 
   /// The path of the item's parent.
   ///

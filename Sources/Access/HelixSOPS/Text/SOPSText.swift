@@ -10,7 +10,7 @@ package struct SOPSText: Sendable {
   package let file: String
   package let bytes: [UInt8]
   /// The values and comments of all documents in SOPS traversal order, excluding the `sops` blocks.
-  package let items: [SOPSItem]
+  package internal(set) var items: [SOPSItem]
   /// The first document's `sops` block; nil when there is none.
   package let metadata: MetadataValue?
   /// Diagnostics for content that SOPS cannot represent.

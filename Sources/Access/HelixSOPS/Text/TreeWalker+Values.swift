@@ -98,6 +98,16 @@ struct ScalarResolver {
     return typedValue(bytes, node) ?? .text(bytes)
   }
 
+  /// Whether a number, Boolean or time is written differently than SOPS writes its value.
+  func isRespelled(_ node: Int, as value: SOPSValue) -> Bool {
+    guard value.textBytes == nil, value != .null else { return false }
+    let bytes: [UInt8] = scalar.value(of: tree.nodes[node], extras: tree.extras[node])
+    let position = YAMLScalarEncoder.Position(style: .plain, isInFlow: false)
+    return scalar.isJSON
+      ? JSONScalarEncoder.encode(value) != bytes
+      : YAMLScalarEncoder.encode(value, at: position) != .inline(bytes)
+  }
+
   /// Whether a list item is a comment that SOPS has encrypted.
   ///
   /// SOPS stores such comments as items and restores them on decryption, so they do not affect list indices.

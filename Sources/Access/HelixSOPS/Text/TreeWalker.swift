@@ -245,6 +245,8 @@ struct TreeWalker {
       SOPSItem(
         document: document, parentPath: frame.path, step: step, value: values.value(of: source),
         activeCommentIndex: frame.activeCommentIndex, location: location))
+    items[items.count - 1].isRespelled = values.isRespelled(
+      source, as: items[items.count - 1].value)
     itemPositions.append(itemPosition)
   }
 

@@ -21,7 +21,8 @@ struct ConfigFileReader {
   private(set) var problems: [Diagnostic] = []
   private let local: LocalUser
   private let owner: Owner
-  /// Whether the include depth limit was reached.
+  private var fileCount: Int = 0
+  /// Whether the limit on the depth or the number of included files was reached.
   ///
   /// Parsing then stops, so that an include loop is reported only once.
   private var hasReachedIncludeLimit = false
@@ -38,11 +39,17 @@ struct ConfigFileReader {
     _ path: String, _ requirement: Requirement, requestedAt source: SourceLocation? = nil,
     depth: Int = 0
   ) -> SSHConfigFile? {
-    guard depth <= 16 else {
+    fileCount += 1
+    guard depth <= 16, fileCount <= 10_000 else {
       hasReachedIncludeLimit = true
       problems.append(
         Diagnostic(
-          "\(path) is nested too deeply", reason: "ssh allows at most 16 levels of Include",
+          depth > 16
+            ? "\(path) is nested too deeply"
+            : "the SSH configuration includes more than 10000 files",
+          reason: depth > 16
+            ? "ssh allows at most 16 levels of Include"
+            : "a file counts each time that it is included",
           remedy: "check for a file that includes itself", at: source.map(Diagnostic.Place.source)))
       return nil
     }

@@ -2,6 +2,23 @@ package import HelixModel
 
 /// Checks for unsupported SSH settings and duplicate hosts before any host is contacted.
 package enum ConnectionCheck {
+  /// Sets `aliasTarget` in the connections of the named hosts; `problems` reports invalid settings.
+  package static func resolvingAliases(
+    of names: Set<HostName>, in hosts: [Host], local: LocalUser = .current
+  ) -> [Host] {
+    let files = ConfigFileCache()
+    return hosts.map { (host: Host) -> Host in
+      guard names.contains(host.name), host.connection.secrets[.address] == nil,
+        IPAddress(host.connection.address) == nil,
+        let target = try? SSHSettings(host, local: local, policy: .strict, files: files).address,
+        target.lowercased() != host.connection.address.lowercased()
+      else { return host }
+      var resolved: Host = host
+      resolved.connection.aliasTarget = target
+      return resolved
+    }
+  }
+
   /// Returns the deduplicated errors in the hosts' connection settings, SSH arguments and SSH config files.
   ///
   /// If two hosts refer to the same machine, reports a warning, or an error if the run changes both hosts. Settings

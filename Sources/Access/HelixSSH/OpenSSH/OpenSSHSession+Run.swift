@@ -38,7 +38,7 @@ extension OpenSSHSession: RemoteSession {
         within: request.limit, on: loop,
         otherwise: .failure(SSHError.commandTimedOut(after: request.limit)))
     } catch {
-      if case SSHError.commandTimedOut = error { request.onTimeout?(execution.streams.errors.text) }
+      if case SSHError.commandTimedOut = error { request.onTimeout?(execution.streams.outputSoFar) }
       abandon(execution)
       throw error
     }

@@ -1,3 +1,4 @@
+import HelixModel
 import HelixSystem
 
 /// An authenticated connection that runs commands on one host, using libssh2 or the system's `ssh`.
@@ -33,7 +34,7 @@ struct RemoteRequest: Sendable {
   /// The overall timeout.
   var limit: Duration
   /// See `Command.onTimeout`.
-  var onTimeout: (@Sendable (String) -> Void)?
+  var onTimeout: (@Sendable (CommandOutput) -> Void)?
 }
 
 /// The standard input of a remote command.

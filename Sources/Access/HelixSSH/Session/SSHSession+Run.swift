@@ -1,3 +1,4 @@
+import HelixModel
 import Glibc
 
 /// The state of one call to `SSHSession.run`.
@@ -18,7 +19,10 @@ final class CommandRunState {
 
   init(onRequest: @escaping @Sendable () -> Void) { self.onRequest = onRequest }
 
-  var errorsSoFar: String { query?.errors.textSoFar ?? execution?.streams.errors.text ?? "" }
+  var outputSoFar: CommandOutput {
+    query.map { CommandOutput(status: 0, output: $0.output.textSoFar, errors: $0.errors.textSoFar) }
+      ?? execution?.streams.outputSoFar ?? CommandOutput(status: 0)
+  }
 
   func begin(_ execution: ChannelExecution, query: PendingQuery? = nil) {
     self.query = query
@@ -40,7 +44,7 @@ final class CommandRunState {
 
 extension SSHSession: RemoteSession {
   /// The maximum number of bytes to keep from each output stream.
-  static let outputLimit = 4 * 1024 * 1024
+  static let outputLimit: Int = CommandOutput.limit
 
   /// The time limit for cleaning up an abandoned command.
   ///
@@ -74,7 +78,7 @@ extension SSHSession: RemoteSession {
         within: request.limit, on: loop,
         otherwise: .failure(SSHError.commandTimedOut(after: request.limit)))
     } catch {
-      if case SSHError.commandTimedOut = error { request.onTimeout?(task.errorsSoFar) }
+      if case SSHError.commandTimedOut = error { request.onTimeout?(task.outputSoFar) }
       abandon(task)
       throw error
     }

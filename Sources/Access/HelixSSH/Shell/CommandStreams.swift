@@ -62,3 +62,11 @@ struct CommandStreams: Sendable {
     output.markerPayload == nil ? errors.count(inPreamble: script.prompt) : 0
   }
 }
+
+extension CommandStreams {
+  var outputSoFar: CommandOutput {
+    CommandOutput(
+      status: 0, output: output.text, errors: errors.text,
+      isTruncated: output.isTruncated || errors.isTruncated)
+  }
+}

@@ -1,53 +1,48 @@
 package import HelixAge
 package import HelixModel
 
-/// The age identities to install in a cluster, formatted as a key file.
+/// The age identities to install in a cluster, which are those of `secrets.identity`.
 package struct ClusterAgeIdentities: Sendable {
-  let findings: [IdentityFinding]
-  private let selectedFinding: IdentityFinding?
+  private let finding: IdentityFinding?
 
-  /// Selects the identities to install.
-  ///
-  /// If `secrets.identity` is set, its identities are selected. Otherwise, the first source with a Flux-compatible
-  /// identity is used: the environment, then the user's key file. These fallback sources may contain keys of other
-  /// projects, so an identity is selected only if its public key is in `named`.
-  package init(_ findings: [IdentityFinding], named: Set<String> = []) {
-    self.findings = findings
-    let usable = findings.map { finding in
-      var usable = finding
-      usable.identities = finding.identities.filter {
-        $0.keyText != nil && (finding.isConfigured || !named.isDisjoint(with: $0.recipients))
-      }
-      return usable
-    }
-    // If a project key is configured, never fall back to a personal key.
-    let hasProjectKey = findings.contains(where: \.isConfigured)
-    selectedFinding = usable.first { !$0.identities.isEmpty && $0.isConfigured == hasProjectKey }
+  package init(_ findings: [IdentityFinding]) { finding = findings.first(where: \.isConfigured) }
+
+  /// The identities that Flux can use.
+  package var identities: [any AgeIdentity] {
+    finding?.identities.filter { $0.keyText != nil } ?? []
   }
 
-  /// The selected identities; empty if none is usable.
-  package var identities: [any AgeIdentity] { selectedFinding?.identities ?? [] }
+  package var source: String? { finding?.source }
 
-  /// The source of the selected identities.
-  package var source: String? { selectedFinding?.source }
-
-  /// Whether the identities come from `secrets.identity`.
-  package var isConfigured: Bool { selectedFinding?.isConfigured == true }
-
-  /// - Throws: a `Diagnostic` if there is no usable identity. The message lists the sources searched.
-  package func text() throws(Diagnostic) -> SecretValue {
-    if let absent = findings.first(where: \.isConfiguredFileMissing) {
-      throw Diagnostic(
-        "the project's age key is not on this machine",
-        reason: "the cluster needs the key from \(absent.source), and that file does not exist",
+  /// An error if the project has no key for the cluster, or this machine lacks its file.
+  var missingKeyError: Diagnostic? {
+    guard let finding else {
+      return Diagnostic(
+        "the cluster has no age key of its own",
+        reason:
+          "secrets.identity is not set, and a personal key is never uploaded, because anyone who can read"
+          + " the Secret could decrypt your other files",
         remedy:
-          "let an operator who has the file apply this change, or restore the file from its backup")
+          "set secrets.identity to .age.key in cluster.yaml, and add the public key that this prints to"
+          + " the rules of Flux's files in .sops.yaml: \(.keygen(to: ".age.key"))")
     }
-    // Report an error in the configured file even if another source has a usable identity.
-    if let first = findings.first, let problem = first.problem, !first.isFromEnvironment {
-      throw problem
+    guard finding.isConfiguredFileMissing else { return nil }
+    return Diagnostic(
+      "the project's age key is not on this machine",
+      reason: "the cluster needs the key from \(finding.source), and that file does not exist",
+      remedy:
+        "let an operator who has the file apply this change, or restore the file from its backup")
+  }
+
+  /// Returns the identities as a key file.
+  package func text() throws(Diagnostic) -> SecretValue {
+    if let problem = missingKeyError ?? finding?.problem { throw problem }
+    guard !identities.isEmpty else {
+      throw Diagnostic(
+        "no age identity found for the cluster",
+        reason: "the key from \(source ?? "secrets.identity") is an SSH key or has a passphrase",
+        remedy: "set secrets.identity to a file with an AGE-SECRET-KEY line")
     }
-    guard !identities.isEmpty else { throw noIdentityError }
     var bytes: [UInt8] = []
     for identity in identities {
       guard let text = identity.keyText else { continue }
@@ -55,22 +50,5 @@ package struct ClusterAgeIdentities: Sendable {
       bytes += text.reveal() + [UInt8(ascii: "\n")]
     }
     return SecretValue(bytes)
-  }
-
-  private var noIdentityError: Diagnostic {
-    if let configured = findings.first(where: \.isConfigured) {
-      return Diagnostic(
-        "no age identity found for the cluster",
-        reason: "the key from \(configured.source) is an SSH key or has a passphrase",
-        remedy: "set secrets.identity to a file with an AGE-SECRET-KEY line")
-    }
-    let sources = findings.map(\.source).joined(separator: ", ")
-    return Diagnostic(
-      "no age identity found for the cluster",
-      reason: sources.isEmpty
-        ? "no identity is configured, and none was found in the default locations"
-        : "no AGE-SECRET-KEY in \(sources) is named by a creation rule or an encrypted file",
-      remedy: "set secrets.identity in cluster.yaml to the key file, or add your public key to"
-        + " .sops.yaml; to " + AccessAdvice.keygenAdvice)
   }
 }

@@ -70,14 +70,10 @@ package struct IdentitySources: Sendable {
     [
       configuredFile.map(loadConfiguredFile),
       loadFromVariable("SOPS_AGE_KEY"),
-      variable("SOPS_AGE_KEY_FILE").map {
-        loadFromFile($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
-      },
+      loadFromFile(namedBy: "SOPS_AGE_KEY_FILE"),
       loadFromKeyCommand("SOPS_AGE_KEY_CMD"),
       existingPath(defaultKeyFile).map { loadFromFile($0, as: $0) },
-      variable("SOPS_AGE_SSH_PRIVATE_KEY_FILE").map {
-        loadFromFile($0, as: "SOPS_AGE_SSH_PRIVATE_KEY_FILE (\($0))", isFromEnvironment: true)
-      },
+      loadFromFile(namedBy: "SOPS_AGE_SSH_PRIVATE_KEY_FILE"),
       loadFromKeyCommand("SOPS_AGE_SSH_PRIVATE_KEY_CMD"),
       existingPath("\(home)/.ssh/id_ed25519").map { loadFromFile($0, as: $0) },
       existingPath("\(home)/.ssh/id_rsa").map { loadFromFile($0, as: $0) },
@@ -99,7 +95,7 @@ package struct IdentitySources: Sendable {
   }
 
   private func loadConfiguredFile(_ path: String) -> IdentityFinding {
-    var finding = loadFromFile(path, as: "cluster.yaml (\(path))")
+    var finding = loadFromFile(path, as: "cluster.yaml (\(PrivateKeys.hidden(in: path)))")
     finding.isConfigured = true
     finding.isConfiguredFileMissing = existingPath(path) == nil
     return finding
@@ -141,6 +137,21 @@ package struct IdentitySources: Sendable {
         Program(variable: name, words: words(ofCommand: line), recipient: recipient))
       return try keys.identities(in: SecretValue(output), path: name)
     }
+  }
+
+  private func loadFromFile(namedBy name: String) -> IdentityFinding? {
+    guard let path = variable(name) else { return nil }
+    // A key in Base64 is longer than a file name, or has none of its punctuation.
+    let isEncoded: Bool =
+      path.utf8.count > 90 && !path.contains { ".-_".contains($0) }
+      && (try? AtomicFile.exists(path)) != true
+    guard isEncoded || PrivateKeys.hidden(in: path) != path else {
+      return loadFromFile(path, as: "\(name) (\(path))", isFromEnvironment: true)
+    }
+    let problem = Diagnostic(
+      "\(name) contains a key instead of a path",
+      remedy: "set it to the path of the key file, or put an age key in SOPS_AGE_KEY")
+    return IdentityFinding(source: name, identities: [], problem: problem, isFromEnvironment: true)
   }
 
   private func loadFromFile(

@@ -20,31 +20,17 @@ package struct IdentityVerification {
   ///
   /// - Throws: a `Diagnostic` when the file in `secrets.identity` exists and has no identity.
   package func check(_ fingerprints: KeyedFingerprinter) throws(Diagnostic) -> IdentityCheck {
-    func recipients(of identities: [any AgeIdentity]) -> [String: String] {
-      identities.reduce(into: [:]) { result, identity in
-        guard let key = identity.keyText else { return }
-        result[fingerprints.fingerprint(ofValue: key.reveal())] = identity.recipients.first
-      }
+    guard clusterIdentities.missingKeyError == nil else {
+      // No key is needed if another operator has already installed the cluster's Secret.
+      var check = IdentityCheck(recipients: [])
+      check.missingKey = clusterIdentities.missingKeyError
+      return check
     }
-    let isBroken = clusterIdentities.findings.contains {
-      $0.isConfigured && !$0.isConfiguredFileMissing && $0.problem != nil
-    }
-    let hasProjectKey = clusterIdentities.isConfigured || isBroken
-    var check = IdentityCheck(recipients: [])
-    do throws(Diagnostic) {
-      check = try verify()
-    } catch {
-      guard !hasProjectKey else { throw error }
-      // Record the error instead of throwing it. No local identity is needed if another operator has already installed
-      // the cluster's Secret.
-      check.problems = [error]
-    }
-    check.fingerprints = Set(recipients(of: clusterIdentities.identities).keys)
-    if !hasProjectKey {
-      check.personal = IdentityCheck.PerOperatorIdentities(
-        source: clusterIdentities.source, files: scan.filesByAgeRecipient(config),
-        recipients: recipients(of: clusterIdentities.findings.flatMap(\.identities)))
-    }
+    var check: IdentityCheck = try verify()
+    check.fingerprints = Set(
+      clusterIdentities.identities.compactMap(\.keyText).map {
+        fingerprints.fingerprint(ofValue: $0.reveal())
+      })
     return check
   }
 
@@ -77,7 +63,8 @@ package struct IdentityVerification {
         proof.decrypted.append(file.path)
       }
     }
-    if proof.files == 0, proof.problems.isEmpty {
+    // A rule that lists the key shows that this is its repository.
+    if proof.files == 0, proof.problems.isEmpty, config?.rules == nil {
       proof.problems.append(noMatchingFileError(clusterRecipients))
     }
     return proof

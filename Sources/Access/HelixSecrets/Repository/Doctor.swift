@@ -89,7 +89,7 @@ extension DoctorInput {
         Diagnostic(
           "git would commit the age identity \(path)",
           reason: "anyone with a clone could decrypt all secrets",
-          remedy: "\(.shell("echo \(shellQuoted(path)) >> .gitignore"))"))
+          remedy: "\(.shell(RepositoryCheck.ignoreCommand(path)))"))
     }
     return problems
   }

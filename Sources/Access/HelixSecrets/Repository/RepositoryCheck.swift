@@ -24,8 +24,10 @@ package enum RepositoryCheck {
     switch file.content {
     case .identities(let lines): lines.map { exposedIdentityError(file.path, $0) }
     case .secret: [exposedSecretError(file.path)]
+    case .template(let place): [templateValueError(file.path, place)]
     case .secretManifest(let place): [plaintextManifestError(file, place)]
     case .fingerprintKey: [exposedFingerprintKeyError(file.path)]
+    case .clusterFile(let type): [exposedClusterFileError(file.path, type)]
     case .broken(let problem): problem.diagnostics
     case .plain(let places):
       places.first.map { [unencryptedFileError(file, $0, places.count)] } ?? []
@@ -98,6 +100,15 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path))
   }
 
+  private static func exposedClusterFileError(_ path: String, _ type: ClusterFile) -> Diagnostic {
+    Diagnostic(
+      "git would commit this \(type.rawValue)", reason: type.exposure,
+      remedy: "\(untrackCommand(path))"
+        + (type == .savedPlan
+          ? "" : "; if it was ever pushed, see docs/guides/rotate-credentials.md"),
+      at: SourceLocation(file: path))
+  }
+
   private static func exposedFingerprintKeyError(_ path: String) -> Diagnostic {
     Diagnostic(
       "git would commit this fingerprint key",
@@ -107,12 +118,17 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path))
   }
 
+  /// Returns a command that adds a path to `.gitignore`, whose last line may lack its line break.
+  static func ignoreCommand(_ path: String) -> String {
+    "printf '\\n%s\\n' \(shellQuoted(path)) >> .gitignore"
+  }
+
   /// Returns shell commands that ignore and untrack a file without deleting it.
   ///
   /// The commands also succeed if the file is already untracked.
   private static func untrackCommand(_ path: String) -> String {
     let word = shellQuoted(path)
-    return "(echo \(word) >> .gitignore; git rm --cached --force --ignore-unmatch \(word))"
+    return "(\(ignoreCommand(path)); git rm --cached --force --ignore-unmatch \(word))"
   }
 
   private static func unencryptedFileError(
@@ -121,8 +137,18 @@ package enum RepositoryCheck {
     let others = count > 1 ? " and \(count - 1) more" : ""
     return Diagnostic(
       "this file is not encrypted, but its SOPS creation rule requires encryption",
-      reason: "the rule encrypts \(place.steps.sopsPath)\(others)",
+      reason: SOPSFormat(path: file.path) == .binary && !file.path.contains(".env.")
+        ? "the rule encrypts the whole file" : "the rule encrypts \(place.steps.sopsPath)\(others)",
       remedy: encryptRemedy(file), at: place.location)
+  }
+
+  private static func templateValueError(_ path: String, _ place: ValueLocation) -> Diagnostic {
+    Diagnostic(
+      "this sample or template has a value that may be a secret",
+      reason: "its SOPS creation rule selects the value, which is not a placeholder",
+      remedy:
+        "replace the value with a placeholder such as ${NAME}; if it is no secret, add the line"
+        + " \(path):sops:\(place.location.line) to .gitleaksignore", at: place.location)
   }
 
   private static func plaintextManifestError(_ file: RepositoryScan.File, _ place: ValueLocation)
@@ -160,10 +186,7 @@ package enum RepositoryCheck {
       "the file's recipients do not match its SOPS creation rule",
       reason: "the file " + (missing + surplus + grouped).joined(separator: ", ")
         + " (rule \(rule.number), \(rule.location))",
-      remedy: change.removed.isEmpty
-        ? "\(.updateKeys(of: [path]))"
-        : "removed recipients still know the data key, so also rotate it:"
-          + " \(.all([.updateKeys(of: [path]), .rotateDataKey(of: path)]))",
+      remedy: "\(.updateKeys(of: [path]))",
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 

@@ -1,3 +1,4 @@
+internal import HelixSystem
 internal import Dispatch
 internal import FoundationEssentials
 internal import Glibc
@@ -25,6 +26,8 @@ package struct RepositoryScan: Sendable {
     case broken(SOPSProblem)
     /// A file containing plaintext values that should be encrypted under its creation rule.
     case plain([ValueLocation])
+    /// A sample or a template with a value that is not a placeholder; encrypting the file would make it useless.
+    case template(ValueLocation)
     /// A file that is meant to be encrypted, but has no encrypted value.
     ///
     /// The location is that of its first value. The document is nil if the file has no SOPS metadata.
@@ -36,6 +39,7 @@ package struct RepositoryScan: Sendable {
     /// A cluster manifest that contains a plaintext Secret and is not covered by a creation rule.
     case secretManifest(ValueLocation)
     case fingerprintKey
+    case clusterFile(ClusterFile)
   }
 
   package let files: [File]
@@ -48,7 +52,7 @@ package struct RepositoryScan: Sendable {
   ///   - paths: The files to scan, as they should appear in messages.
   ///   - config: The creation rules.
   ///   - folder: The working directory.
-  ///   - isRepository: Whether git would commit the files, in which case age identities are reported.
+  ///   - isRepository: Whether git would commit the files, in which case keys and cluster files are reported.
   ///   - unencrypted: The files to report if git would commit them.
   ///   - secretFiles: The paths in `secrets.files`.
   package init(
@@ -58,7 +62,7 @@ package struct RepositoryScan: Sendable {
     count = paths.count
     let scanned = Mutex<[Int: File]>([:])
     let scanner = FileScanner(
-      config: config, workingFolder: folder, detectsIdentities: isRepository,
+      config: config, workingFolder: folder, isRepository: isRepository,
       unencrypted: isRepository ? unencrypted : nil,
       secretFiles: Set(secretFiles.map(FileScanner.resolvedPath)))
     DispatchQueue.concurrentPerform(iterations: paths.count) { number in
@@ -69,25 +73,6 @@ package struct RepositoryScan: Sendable {
     files =
       scanned.withLock { $0.sorted { $0.key < $1.key }.map(\.value) }
       + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path, isStaged: true) }
-  }
-
-  /// Maps each age recipient to the paths of the files encrypted for that recipient.
-  ///
-  /// A recipient listed only in a creation rule maps to an empty list.
-  package func filesByAgeRecipient(_ config: SOPSConfig?) -> [String: [String]] {
-    func recipients(_ groups: [KeyGroup]) -> [String] {
-      groups.flatMap(\.keys).filter { $0.kind == "age" }.map { $0.name.trimmingWhitespace }
-    }
-    var paths: [String: [String]] = [:]
-    for recipient in recipients((config?.rules ?? []).flatMap(\.keyGroups)) {
-      paths[recipient] = []
-    }
-    for (file, document) in encryptedFiles {
-      for recipient in recipients(document.recipients) {
-        paths[recipient, default: []].append(file.path)
-      }
-    }
-    return paths
   }
 
   /// The encrypted files.
@@ -102,21 +87,24 @@ package struct RepositoryScan: Sendable {
 private struct FileScanner: Sendable {
   let config: SOPSConfig?
   let workingFolder: String
-  let detectsIdentities: Bool
+  let isRepository: Bool
   let unencrypted: UnencryptedFiles?
   /// The resolved paths of `secrets.files`.
   let secretFiles: Set<String>
 
   /// The maximum size of a scanned file.
   ///
-  /// Larger files are scanned only if a rule requires their encryption.
+  /// Larger files are scanned in full only if a rule requires their encryption.
   private static let maxSize = 16 * 1024 * 1024
   /// The names of files assumed to contain no secrets, even if a rule matches their whole directory.
   private static let exemptNames: Set = [".gitignore", ".gitkeep", ".gitattributes", ".sops.yaml"]
 
   func file(at path: String) -> RepositoryScan.File? {
     do throws(Diagnostic) {
-      return try contents(of: path).flatMap { file(at: $0, of: path) }
+      guard let (bytes, isComplete) = try contents(of: path) else { return nil }
+      return isComplete
+        ? file(at: bytes, of: path)
+        : clusterFile(bytes).map { RepositoryScan.File(path: path, decision: nil, content: $0) }
     } catch {
       return RepositoryScan.File(path: path, decision: nil, content: .broken(.text(error)))
     }
@@ -135,8 +123,8 @@ private struct FileScanner: Sendable {
 
   /// Reads a file, or returns nil if the file should be skipped.
   ///
-  /// Missing files and non-regular files are skipped. Oversized files are skipped unless a rule covers them.
-  private func contents(of path: String) throws(Diagnostic) -> [UInt8]? {
+  /// Missing files and non-regular files are skipped. Only the start of an oversized file is read, unless a rule covers it.
+  private func contents(of path: String) throws(Diagnostic) -> (bytes: [UInt8], isComplete: Bool)? {
     var status = stat()
     guard try AtomicFile.exists(path), lstat(path, &status) == 0 else {
       guard !path.contains("\u{FFFD}") else {
@@ -147,10 +135,18 @@ private struct FileScanner: Sendable {
     if status.st_mode & S_IFMT == S_IFDIR, access(path, R_OK | X_OK) != 0 {
       throw AtomicFile.readError(path, code: errno)
     }
-    guard status.st_mode & S_IFMT == S_IFREG,
-      status.st_size <= Self.maxSize || requiresEncryption(path, by: decision(for: path)?.rule)
-    else { return nil }
-    return try AtomicFile(reading: path).bytes
+    guard status.st_mode & S_IFMT == S_IFREG else { return nil }
+    if status.st_size <= Self.maxSize || requiresEncryption(path, by: decision(for: path)?.rule) {
+      return (try AtomicFile(reading: path).bytes, true)
+    }
+    let file: Int32 = open(path, O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { throw AtomicFile.readError(path, code: errno) }
+    defer { close(file) }
+    return ((try? LocalFile.chunk(of: file, at: 0, limit: ClusterFile.headSize)) ?? [], false)
+  }
+
+  private func clusterFile(_ bytes: [UInt8]) -> RepositoryScan.Content? {
+    isRepository ? ClusterFile(bytes).map { .clusterFile($0) } : nil
   }
 
   /// Whether the rule requires encrypting the file, based on its path.
@@ -163,10 +159,11 @@ private struct FileScanner: Sendable {
   private func classifyContent(
     of bytes: [UInt8], _ path: String, _ rule: CreationRule?
   ) -> RepositoryScan.Content? {
-    let identities = detectsIdentities ? identityLineNumbers(in: bytes) : []
+    let identities = isRepository ? identityLineNumbers(in: bytes) : []
     guard identities.isEmpty else { return .identities(lines: identities) }
     if unencrypted?.isFingerprintKey(path) == true { return .fingerprintKey }
-    if containsText(bytes, "ENC[AES256_GCM,data:") {
+    if let content = clusterFile(bytes) { return content }
+    if bytes.containsText("ENC[AES256_GCM,data:") {
       do throws(SOPSProblem) {
         let document = try EncryptedDocument(bytes, format: SOPSFormat(path: path), file: path)
         return nothingEncrypted(in: document.text, document) ?? .encrypted(document)
@@ -178,7 +175,9 @@ private struct FileScanner: Sendable {
         if document.unencryptedValues.isEmpty { return nil }
       }
     }
-    let format: SOPSFormat = isSOPSDotenv(bytes, path) ? .dotenv : SOPSFormat(path: path)
+    let original: String? = isSecretFile(path) ? nil : Placeholders.original(ofSample: path)
+    let format: SOPSFormat =
+      isSOPSDotenv(bytes, path) ? .dotenv : SOPSFormat(path: original ?? path)
     let secret: RepositoryScan.Content? =
       unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
     let selection: SelectionRule? = requiresEncryption(path, by: rule) ? rule?.selectionRule : nil
@@ -186,10 +185,21 @@ private struct FileScanner: Sendable {
       isDeclaredAsEncrypted(path, format) && !bytes.starts(with: "$ANSIBLE_VAULT;".utf8)
     guard selection != nil || isDeclared else { return secret }
     do throws(Diagnostic) {
-      let text = try parse(bytes, as: format, path)
+      var text = try parse(bytes, as: format, path)
+      var isTemplate: Bool = original != nil
+      if !isSecretFile(path) {
+        text.emptyValues {
+          if Placeholders.hasVariable($0) { isTemplate = true }
+          return Placeholders.isVariable($0) || original != nil && Placeholders.isRequest($0)
+        }
+      }
       let places: [ValueLocation] = selection.map(text.valuesToEncrypt) ?? []
-      guard places.isEmpty else { return .plain(places) }
-      if isDeclared, let content = nothingEncrypted(in: text, nil) { return content }
+      if let place = places.first {
+        return isTemplate ? .template(place) : .plain(places)
+      }
+      if isDeclared, original == nil, let content = nothingEncrypted(in: text, nil) {
+        return content
+      }
       // A binary file has no key names for the rule to match, but the whole file may still be a plaintext secret.
       return format == .binary || selection == nil ? secret : nil
     } catch {
@@ -200,7 +210,7 @@ private struct FileScanner: Sendable {
       {
         return nil
       }
-      if containsText(bytes, "{{"), isInHelmTemplates(path) { return secret }
+      if bytes.containsText("{{"), isInHelmTemplates(path) { return secret }
       // Report the parse error, because the file may contain values that should be encrypted.
       return .broken(.text(error))
     }
@@ -246,8 +256,11 @@ private struct FileScanner: Sendable {
   }
 
   private func secretManifest(_ bytes: [UInt8], _ path: String) -> RepositoryScan.Content? {
-    guard unencrypted?.isManifest(path) == true, containsText(bytes, "Secret") else { return nil }
-    let text = try? SOPSText.parse(bytes, format: SOPSFormat(path: path), file: path)
+    guard unencrypted?.isManifest(path) == true,
+      ["data", "stringData"].contains(where: bytes.containsText)
+    else { return nil }
+    var text = try? SOPSText.parse(bytes, format: SOPSFormat(path: path), file: path)
+    text?.emptyValues(where: Placeholders.isVariable)
     return text?.plaintextSecretValues.first.map { .secretManifest($0) }
   }
 
@@ -281,7 +294,7 @@ private struct FileScanner: Sendable {
 
   /// Removes Jinja expressions, which only refer to values and are not secrets themselves.
   private func removingTemplateExpressions(_ bytes: [UInt8]) -> [UInt8] {
-    guard containsText(bytes, "{{"), let text = String(validating: bytes, as: UTF8.self) else {
+    guard bytes.containsText("{{"), let text = String(validating: bytes, as: UTF8.self) else {
       return bytes
     }
     var result = ""
@@ -297,25 +310,8 @@ private struct FileScanner: Sendable {
     return Array((result + rest).utf8)
   }
 
-  private func containsText(_ bytes: [UInt8], _ text: String) -> Bool {
-    let wanted = Array(text.utf8)
-    return bytes.withUnsafeBytes { bytes in
-      var rest = bytes[...]
-      while rest.count >= wanted.count,
-        let base = UnsafeRawBufferPointer(rebasing: rest).baseAddress
-      {
-        guard let found = memchr(base, Int32(wanted[0]), rest.count - wanted.count + 1) else {
-          return false
-        }
-        if memcmp(found, wanted, wanted.count) == 0 { return true }
-        rest = rest.dropFirst(base.distance(to: UnsafeRawPointer(found)) + 1)
-      }
-      return false
-    }
-  }
-
   private func identityLineNumbers(in bytes: [UInt8]) -> [Int] {
-    guard containsText(bytes, "AGE-SECRET-KEY-") else { return [] }
+    guard bytes.containsText("AGE-SECRET-KEY-") else { return [] }
     let lines = String(decoding: bytes, as: UTF8.self)
       .split(separator: "\n", omittingEmptySubsequences: false)
     return lines.indices.filter { containsIdentity(lines[$0]) }.map { $0 + 1 }
@@ -330,6 +326,25 @@ private struct FileScanner: Sendable {
         $0.isASCII && ($0.isUppercase || $0.isNumber || $0 == "-")
       }
       return (try? AgeKeys().identity(String(letters))) != nil
+    }
+  }
+}
+
+extension [UInt8] {
+  func containsText(_ text: String) -> Bool {
+    let wanted = [UInt8](text.utf8)
+    return withUnsafeBytes { bytes in
+      var rest = bytes[...]
+      while rest.count >= wanted.count,
+        let base = UnsafeRawBufferPointer(rebasing: rest).baseAddress
+      {
+        guard let found = memchr(base, Int32(wanted[0]), rest.count - wanted.count + 1) else {
+          return false
+        }
+        if memcmp(found, wanted, wanted.count) == 0 { return true }
+        rest = rest.dropFirst(base.distance(to: UnsafeRawPointer(found)) + 1)
+      }
+      return false
     }
   }
 }

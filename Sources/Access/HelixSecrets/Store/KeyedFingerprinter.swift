@@ -35,6 +35,12 @@ package struct KeyedFingerprinter: Fingerprinter {
 
   package func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }
 
+  package func secret(_ name: SecretName, matches format: (String) -> Bool) -> Bool {
+    (try? secrets.fill("\(secret: name)")).map {
+      format(String(decoding: $0.value.reveal(), as: UTF8.self))
+    } ?? false
+  }
+
   package func isMissing(_ name: SecretName) -> Bool { secrets.isMissing(name) }
 }
 
@@ -72,6 +78,11 @@ package struct FingerprintKeyFile: Sendable {
     // Make git ignore the default directory. Errors are discarded so that `plan` works in a read-only checkout. If git
     // would still commit the key, `secrets check` reports it.
     defer { if path == Self.defaultPath { try? LocalFile.ignoreInGit(Self.defaultFolder) } }
+    guard path.utf8.count != 64 || !path.allSatisfy(\.isHexDigit) else {
+      throw Diagnostic(
+        "HELIX_FINGERPRINT_KEY_FILE contains a key instead of a path",
+        remedy: "write the key to a file with mode 0600, and set the variable to its path")
+    }
     if let key = try readStoredKey() { return key }
     try create()
     guard let key = try readStoredKey() else {
@@ -102,6 +113,7 @@ package struct FingerprintKeyFile: Sendable {
     }
     let temporaryPath = LocalFile.temporaryPath(of: path, "new")
     do {
+      if path != Self.defaultPath { try GitExclusion(path).add() }
       try LocalFile.create(temporaryPath, newKey())
     } catch {
       throw saveError("cannot write the file", code: error.code)

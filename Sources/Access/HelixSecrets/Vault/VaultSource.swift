@@ -22,7 +22,11 @@ struct VaultSource: CustomStringConvertible {
     source = parts[parts.count - 1]
   }
 
-  var description: String { "\(source) (vault id \"\(label)\")" }
+  /// The text for messages, which omits a name that may be the password itself.
+  var description: String {
+    let isPath: Bool = isPrompt || source.contains { "/.".contains($0) } || access(path, F_OK) == 0
+    return isPath ? "\(source) (vault id \"\(label)\")" : "a password file that does not exist"
+  }
   var isPrompt: Bool { VaultSettings.promptSourceNames.contains(source) }
   /// Whether the source is an executable script rather than a password file.
   var isProgram: Bool { !isFolder && access(path, X_OK) == 0 }

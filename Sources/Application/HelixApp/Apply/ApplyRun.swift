@@ -63,7 +63,8 @@ package struct ApplyRun: Sendable {
   @discardableResult
   package func run() async throws -> (plan: Plan, digest: String) {
     let project = try Project.load(
-      saved?.request ?? settings.request, operation: operation, catalogue: settings.catalogue,
+      saved?.request(adding: settings.request) ?? settings.request, operation: operation,
+      catalogue: settings.catalogue,
       vault: settings.vault)
     if let approvedDigest, approvedDigest != project.digest {
       throw Failure(.refused, inventoryChangedError)
@@ -83,7 +84,8 @@ package struct ApplyRun: Sendable {
     let progress = ui.makeProgress()
     let session = try await CommandContext(
       project, settings.connection, secretsDirectory: settings.secretsDirectory, events: progress)
-    if let saved { try saved.refuseChangedSources(now: project.sources) }
+    try saved?.refuseChangedSources(now: project.sources)
+    try saved?.refuseChangedCredentials(of: project, key: session.fingerprints)
     let cancellation = StopRequest()
     let signals = StopSignals(cancellation)
     defer { signals.end() }

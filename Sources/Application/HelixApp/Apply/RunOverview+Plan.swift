@@ -12,7 +12,11 @@ extension RunOverview {
       let values: [String]
       let fields: [String]
 
-      var rank: Int { action == .delete || action == .replace ? 0 : values.isEmpty ? 2 : 1 }
+      var rank: Int {
+        // The record of the applied objects changes only because an object does.
+        if fields.contains(FieldChange.trackedObject) { return 3 }
+        return action == .delete || action == .replace ? 0 : values.isEmpty ? 2 : 1
+      }
     }
     let keyed = plan.pendingChanges.map { change -> (key: Key, host: String) in
       let host = change.address.scope.name
@@ -65,7 +69,7 @@ extension Project {
     let options: [(name: String, values: [String])] = [
       ("--lost", request.lost ?? []), ("--limit", request.limit.map { [$0] } ?? []),
       ("--target", request.targets), ("--tags", request.tags), ("--skip-tags", request.skipTags),
-      ("-e", extraVariableNames.sorted().map { "\($0)=…" }),
+      ("-e", extraVariables.variables.keys.sorted().map { "\($0)=…" }),
     ]
     let selection: [String] =
       inventory.distinguishingDirectory.map { ["--inventory", shellQuoted($0)] } ?? []

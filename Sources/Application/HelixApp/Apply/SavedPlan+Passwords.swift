@@ -15,17 +15,6 @@ extension SavedPlan {
     return try copy.jsonDocument(commands)
   }
 
-  /// A warning if the document stores a password from `-e`.
-  package var storedPasswordWarning: Diagnostic? {
-    guard request.extraVariables.contains(where: { URLLogins.hidden(in: $0) != $0 }) else {
-      return nil
-    }
-    return Diagnostic(
-      "the plan contains a password that was passed with -e",
-      reason: "a plan stores its options, so that apply can repeat them",
-      remedy: "move the variable to a file, and pass it as -e @FILE", severity: .warning)
-  }
-
   /// Returns the saved plan with the passwords of the current plan in place of its placeholders.
   ///
   /// If the numbers have shifted, the steps differ from the current ones, and the plan is refused as stale.
@@ -37,7 +26,6 @@ extension SavedPlan {
     }
     var copy = self
     copy.plan = try Self.decoder.decode(Plan.self, from: Data(json.utf8))
-    try copy.refuseDifferingRollbacks(now: current)
     return copy
   }
 }

@@ -18,19 +18,6 @@ extension SavedPlan {
     }
   }
 
-  /// Refuses the saved plan if a step differs only in its rollback, which `differingChanges` does not compare.
-  func refuseDifferingRollbacks(now: Plan) throws {
-    let present = Dictionary(grouping: now.graph.steps, by: \.id.description)
-    for step in plan.graph.steps {
-      guard let other = present[step.id.description]?.first else { continue }
-      if other.undo.map(\.withoutAdvice) != step.undo.map(\.withoutAdvice),
-        other.instructions.map(\.withoutAdvice) == step.instructions.map(\.withoutAdvice)
-      {
-        throw Failure(.refused, Self.differentChangeError(step.id.address))
-      }
-    }
-  }
-
   private static func differentChangeError(_ address: ResourceAddress) -> Diagnostic {
     Diagnostic(
       "saved plan is stale: \(address) now needs a different change",

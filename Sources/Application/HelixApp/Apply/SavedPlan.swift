@@ -1,3 +1,5 @@
+import Glibc
+import HelixSystem
 import FoundationEssentials
 package import HelixModel
 package import HelixPlan
@@ -5,6 +7,7 @@ package import HelixSecrets
 
 /// The plan document that `--json` prints and `--out` writes.
 package struct SavedPlan: Codable, Sendable {
+  private static let maximumMiB: Int = 256
   static let formatName = "helix-infra/plan"
   /// The name of the `sources` entry that stores the identifier of the fingerprint key.
   ///
@@ -15,6 +18,8 @@ package struct SavedPlan: Codable, Sendable {
   package var request: PlanRequest
   /// The SHA-256 of every file that was read, to detect later edits.
   var sources: [String: String]
+  /// The fingerprint of each `-e` variable that has a credential, and that `request` therefore omits.
+  var credentials: [String: String]?
   package var hosts: [HostName]
   var summary: Summary
   package var plan: Plan
@@ -52,10 +57,16 @@ extension SavedPlan {
   ///
   /// - Throws: `Diagnostics` if the file is not a plan, or has a format that this version does not support.
   package static func read(path: String) throws -> SavedPlan {
-    guard let data = FileManager.default.contents(atPath: path) else {
+    let data: Data
+    do {
+      guard let bytes = try LocalFile.read(path, limit: maximumMiB << 20) else {
+        throw SystemError(code: ENOENT)
+      }
+      data = Data(bytes)
+    } catch let error as SystemError {
       throw invalidPlanError(
         "cannot read the saved plan \"\(path)\"",
-        reason: "the file does not exist or is not readable",
+        reason: error.code == EFBIG ? "it is larger than \(maximumMiB) MiB" : error.reason,
         remedy: "create a plan: \(.plan(out: path))")
     }
     struct Head: Decodable {
@@ -153,6 +164,12 @@ extension SavedPlan {
       change.usedFacts.compactMap { usedFact -> ChangedFact? in
         let key = FactKey(usedFact)
         guard present[key] != usedFact.summary, seen.insert(key).inserted else { return nil }
+        // The summary of an object is only a digest.
+        if usedFact.summary.count == 16, usedFact.summary.allSatisfy(\.isHexDigit),
+          let field = ChangedFact(firstFieldOf: change, differingIn: now, on: usedFact.host)
+        {
+          return field
+        }
         return ChangedFact(
           host: usedFact.host, fact: usedFact.fact, address: change.address,
           before: URLLogins.hidden(in: usedFact.summary), now: present[key].map(URLLogins.hidden))
@@ -167,14 +184,19 @@ extension SavedPlan {
   func differingChanges(now: Plan) -> [ResourceAddress] {
     let present = Dictionary(
       now.changes.map { ($0.address, $0) }, uniquingKeysWith: { first, _ in first })
-    let savedSteps = plan.graph.stepWork
-    let currentSteps = now.graph.stepWork
-    return plan.pendingChanges.filter { change in
+    let changes = plan.pendingChanges.filter { change in
       guard let other = present[change.address] else { return true }
       return change.action != other.action || change.status != other.status
-        || !Set(other.losses ?? []).isSubset(of: change.losses ?? [])
-        || change.steps.map { savedSteps[$0] } != other.steps.map { currentSteps[$0] }
-    }.map(\.address)
+        || !Set(other.losses ?? []).isSubset(of: change.losses ?? []) || change.steps != other.steps
+    }
+    let saved = Set(plan.graph.steps.map(\.id))
+    let current = Dictionary(now.graph.steps.map { ($0.id, $0) }) { first, _ in first }
+    let steps = plan.graph.steps.filter { step in
+      current[step.id].map { !step.matches($0, among: saved) } ?? true
+    }
+    let isQuorumDifferent: Bool = plan.quorum != now.quorum
+    let voters = plan.graph.steps.filter { isQuorumDifferent && $0.quorumCost != nil }
+    return (changes.map(\.address) + (steps + voters).map(\.id.address)).uniqued()
   }
 
   private struct FactKey: Hashable {
@@ -202,18 +224,17 @@ extension Instruction {
   }
 }
 
-/// The host and instructions of a step, without its dependencies.
-private struct StepWork: Equatable {
-  var host: HostName?
-  var user: StepUser?
-  var instructions: [Instruction]
-}
-
-extension StepGraph {
-  fileprivate var stepWork: [StepID: StepWork] {
-    Dictionary(
-      steps.map { ($0.id, StepWork(host: $0.host, user: $0.user, instructions: $0.instructions)) },
-      uniquingKeysWith: { first, _ in first })
+extension Step {
+  /// Returns whether a saved step does what the current one does, and waits for the same steps of the saved plan.
+  ///
+  /// The current plan may have further changes, and so further dependencies.
+  fileprivate func matches(_ current: Step, among saved: Set<StepID>) -> Bool {
+    var expected: Step = current
+    (expected.title, expected.after, expected.follows) = (title, after, follows)
+    expected.toleratesDeferralOf = toleratesDeferralOf
+    return expected == self
+      && current.after.allSatisfy { !saved.contains($0) || after.contains($0) }
+      && current.follows.allSatisfy { !saved.contains($0) || follows.contains($0) }
   }
 }
 
@@ -249,5 +270,22 @@ struct ChangedFact: Equatable {
     let same = zip(lines[0], lines[1]).prefix { $0 == $1 }.count
     let (then, present) = (lines[0].dropFirst(same).first, lines[1].dropFirst(same).first)
     return (", line \(same + 1),", quoted(then) ?? "(absent)", quoted(present) ?? "(absent)")
+  }
+}
+
+extension ChangedFact {
+  /// Returns the first field whose live value is not the one that a saved change shows; nil if there is none.
+  fileprivate init?(firstFieldOf change: Change, differingIn now: Plan, on host: HostName) {
+    let current: [FieldChange] = now.changes.first { $0.address == change.address }?.fields ?? []
+    guard let field = current.first(where: { $0.diff == nil && !change.fields.contains($0) }) else {
+      return nil
+    }
+    // A field that the saved change lacks had the desired value.
+    let then: String? = change.fields.first { $0.name == field.name }.map(\.before) ?? field.after
+    guard then != field.before else { return nil }
+    self.init(
+      host: host, fact: FactID(field.name), address: change.address,
+      before: URLLogins.hidden(in: then ?? "(absent)"),
+      now: URLLogins.hidden(in: field.before ?? "(absent)"))
   }
 }

@@ -20,8 +20,6 @@ package struct CommandContext {
   let connections: HostConnections
   private let secretsContext: SecretsContext
   let secrets: CombinedSecretStore
-  /// The cluster's age identities, selected once so that planning and applying use the same set.
-  private let identities: ClusterAgeIdentities?
   private let artifacts: ReleaseArtifactStore
   /// The Linode API client; nil if the project does not use Linode.
   private let linode: LinodeClient?
@@ -39,8 +37,7 @@ package struct CommandContext {
     self.events = events
     warn = connection.warn
     secretsContext = SecretsContext(project.inventory)
-    identities = project.desired.needsIdentityCheck ? try secretsContext.clusterIdentities() : nil
-    self.secrets = secretsContext.store(directory: secretsDirectory, identities: identities)
+    self.secrets = secretsContext.store(directory: secretsDirectory)
     fingerprints = KeyedFingerprinter(
       key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
     let lockHosts = project.involvesCluster ? project.inventory.cluster?.k3s.servers : nil
@@ -69,8 +66,8 @@ package struct CommandContext {
       requests[host]?.append(AppliedState.request)
     }
     var observation = try await observe(requests, linode: linode, events: events)
-    if let identities {
-      observation.identities = try secretsContext.identityCheck(of: identities, fingerprints)
+    if project.desired.needsIdentityCheck {
+      observation.identities = try secretsContext.identityCheck(fingerprints)
     }
     try await addFollowUpFacts(to: &observation)
     withholdSecretFiles(from: &observation)
@@ -230,7 +227,7 @@ package struct CommandContext {
     for case .answered(let answers) in observation.hosts.values {
       ids.formUnion(answers.keys.map(\.rawValue).filter { $0.hasPrefix("secret:") })
     }
-    try OwnerOnlyFile.write(Data(known.redactor.redacted(json: json, except: ids).utf8), to: path)
+    try OwnerOnlyFile.write(known.redactor.redacted(json: json, except: ids).utf8, to: path)
   }
 
   /// Stores the applied state on the hosts, so that the next plan can distinguish drift from source changes.

@@ -106,24 +106,15 @@ extension SecretsContext {
       secretFiles: spec?.files.map(\.value) ?? [])
   }
 
-  /// Selects the age identities that may be installed in the cluster.
-  func clusterIdentities() throws(Diagnostics) -> ClusterAgeIdentities {
-    let configured = ClusterAgeIdentities(identityFindings)
-    guard !configured.isConfigured else { return configured }
-    let config = try config().config
-    return ClusterAgeIdentities(
-      identityFindings, named: Set(scan(config: config).filesByAgeRecipient(config).keys))
-  }
-
   /// Verifies that the cluster's age identities can decrypt the repository's files.
   ///
   /// - Throws: `Diagnostics` when the rules are invalid, a `Diagnostic` when `secrets.identity` has no identity.
-  func identityCheck(
-    of identities: ClusterAgeIdentities, _ fingerprints: KeyedFingerprinter
-  ) throws -> IdentityCheck {
+  func identityCheck(_ fingerprints: KeyedFingerprinter) throws -> IdentityCheck {
     let config = try config().config
-    return try IdentityVerification(identities, scan: scan(config: config), config: config)
-      .check(fingerprints)
+    return try IdentityVerification(
+      ClusterAgeIdentities(identityFindings), scan: scan(config: config), config: config
+    )
+    .check(fingerprints)
   }
 
   /// The path of the identity file configured in cluster.yaml, and whether git would commit that file.
@@ -132,13 +123,13 @@ extension SecretsContext {
   }
 
   /// Returns the store that resolves the secrets of a plan.
-  package func store(directory: String, identities: ClusterAgeIdentities? = nil)
+  package func store(directory: String)
     -> CombinedSecretStore
   {
     CombinedSecretStore(
       folder: FolderSecretStore(folder: directory), files: spec?.files.map(\.value) ?? [],
       sopsSecrets: SOPSSecrets(decryptor), vaultedValues: vaultedValues,
-      identities: identities ?? ClusterAgeIdentities(identityFindings))
+      identities: ClusterAgeIdentities(identityFindings))
   }
 
   private var workingDirectory: String { FileManager.default.currentDirectoryPath }

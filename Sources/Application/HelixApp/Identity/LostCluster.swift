@@ -110,7 +110,7 @@ package struct LostCluster {
         $0.mapping?["name"]?.scalarText == cluster.name
       }),
       let entry = named.mapping?["cluster"]?.mapping, let url = entry["server"]?.text,
-      url == cluster.endpointURL || cluster.servers.map(cluster.url).contains(url)
+      url == cluster.endpointURL || cluster.servers.flatMap(cluster.urls).contains(url)
     else { return false }
     guard let resetTime else { return true }
     let pem: [UInt8] = entry["certificate-authority-data"]?.text.flatMap { Base64.decode($0) } ?? []

@@ -46,18 +46,16 @@ package struct UserAgeKey {
   }
 
   private static func create(at path: String) throws -> UserAgeKey {
-    let directory = path.parentPath
-    do {
-      // Make git ignore the new directory, because the home directory may be a git repository.
-      if try LocalFile.createDirectory(directory) { try LocalFile.ignoreInGit(directory) }
-    } catch {
-      throw Diagnostic(
-        "cannot create \(directory) for a new age key", reason: error.reason,
-        remedy: "set XDG_CONFIG_HOME to a writable directory, or SOPS_AGE_KEY_FILE to a key file")
-    }
     var random = SystemRandomNumberGenerator()
     let pair = try AgeKeyPair(.x25519, using: &random)
-    try NewFile.write(pair.keyFile(created: Date().ISO8601Format()).reveal(), to: path)
+    do {
+      try OwnerOnlyFile.write(
+        pair.keyFile(created: Date().ISO8601Format()).reveal(), to: path, existing: .refuse)
+    } catch {
+      throw Diagnostic(
+        "cannot create \(path) for a new age key", reason: error.reason,
+        remedy: "set XDG_CONFIG_HOME to a writable directory, or SOPS_AGE_KEY_FILE to a key file")
+    }
     return UserAgeKey(recipient: pair.recipient, source: path, isNew: true)
   }
 }

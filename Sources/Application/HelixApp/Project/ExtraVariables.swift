@@ -1,22 +1,124 @@
+import HelixPlan
+import HelixCluster
 import HelixInventory
 import HelixModel
 import HelixPlaybooks
 import HelixYAML
 
 /// Parses `-e` arguments as Ansible does: `key=value …`, a YAML or JSON mapping, or `@file`.
-enum ExtraVariables {
+///
+/// A credential on the command line is a secret like a vault-encrypted one: it is used by name, and never stored.
+struct ExtraVariables: Sendable {
+  /// All variables, with a secret reference for each inline credential.
+  private(set) var variables = Mapping()
+  /// The inline variables that contain a credential, with their values.
+  private(set) var credentials = Mapping()
+  /// The arguments without `credentials`.
+  private(set) var publicArguments: [String] = []
+
   /// Merges all arguments; later ones take precedence.
-  static func read(
-    _ arguments: [String], reader: any SourceReader
-  ) throws(Diagnostics) -> Mapping {
-    var variables = Mapping()
+  init(_ arguments: [String], reader: any SourceReader) throws(Diagnostics) {
     for argument in arguments {
-      variables = variables.merging(try read(argument, reader: reader))
+      let given: Mapping = try Self.read(argument, reader: reader)
+      let secret = Mapping(
+        given.entries.filter {
+          !argument.hasPrefix("@") && Self.hasCredential($0.value, named: $0.key)
+        })
+      let others = Mapping(given.entries.filter { secret[$0.key] == nil })
+      credentials = Mapping(credentials.entries.filter { given[$0.key] == nil }).merging(secret)
+      variables = variables.merging(given)
+      for var entry in secret.entries {
+        entry.value = Self.withReferences(
+          entry.value, named: entry.key, SecretName.commandLine.entry(entry.key))
+        variables.set(entry)
+      }
+      if secret.entries.isEmpty {
+        publicArguments.append(argument)
+      } else if !others.entries.isEmpty {
+        publicArguments.append(try Self.argument(for: others))
+      }
     }
-    return variables
   }
 
-  private static func read(
+  /// The arguments for Ansible, which expands the variable to the path of a file with `credentials`.
+  var ansibleArguments: [String] {
+    publicArguments + (credentials.entries.isEmpty ? [] : ["@/$HELIX_CREDENTIALS"])
+  }
+
+  /// Returns an inline argument that sets these variables.
+  static func argument(for variables: Mapping) throws(Diagnostics) -> String {
+    guard Value.mapping(variables).secrets.isEmpty else {
+      throw Diagnostics(
+        Diagnostic(
+          "cannot combine encrypted values with a plaintext credential in \(optionName)",
+          remedy: "pass the credential in an argument of its own: -e NAME=VALUE"))
+    }
+    return JSONText.write(.mapping(variables))
+  }
+
+  private static func hasCredential(_ node: YAMLNode, named name: String) -> Bool {
+    switch node.value {
+    case .list(let elements): elements.contains { hasCredential($0, named: name) }
+    case .mapping(let mapping):
+      mapping.entries.contains { hasCredential($0.value, named: "\(name).\($0.key)") }
+    default: isSecret(node, named: name) || URLLogins.hidden(in: node.text ?? "") != node.text ?? ""
+    }
+  }
+
+  /// Returns whether a scalar is a secret as a whole; a login does not make a URL one, because output hides it.
+  private static func isSecret(_ node: YAMLNode, named name: String) -> Bool {
+    guard node.value.secrets.isEmpty, let text = node.scalarText, !text.isEmpty,
+      !text.contains("{{"),
+      !["true", "false", "yes", "no"].contains(text.lowercased())
+    else { return false }
+    let scanned: Substring = text.contains("://") ? text.drop { $0 != "?" } : text[...]
+    return suggestsCredential(name, value: text)
+      || !CredentialPatterns.ranges(in: Array(scanned.utf8)).isEmpty
+  }
+
+  /// Returns whether any word of a variable's path names a credential, unless the last word describes something else.
+  private static func suggestsCredential(_ path: String, value: String) -> Bool {
+    let words: [String] = path.matches(of: #/[A-Z]?[a-z]+|[A-Z]+/#).map { $0.output.lowercased() }
+    let name: String = words.joined(separator: "_")
+    let description =
+      #/_(dir|enabled|file|length|method|mode|name|path|policy|ttl|type|user|username)$/#
+    // These often select a method or a Kubernetes Secret.
+    let selector = #/(auth|signature|(pull|tls)_secret)$/#
+    if name.contains(description)
+      || name.contains(selector) && value.wholeMatch(of: #/[a-z\d.-]{1,15}/#) != nil
+    {
+      return false
+    }
+    let credential =
+      #/(^|_)(pass|pwd?|(encryption|license|master|signing)_key|(password|secret|token)s)(_|$)/#
+    return name.contains(credential)
+      || words.indices.contains {
+        CredentialPatterns.isCredentialName(words[...$0].joined().utf8) && words[$0] != "auth"
+      }
+      || CredentialPatterns.isCredentialName(name.utf8)
+  }
+
+  private static func withReferences(_ node: YAMLNode, named name: String, _ secret: SecretName)
+    -> YAMLNode
+  {
+    switch node.value {
+    case .list(let elements):
+      let named = elements.enumerated().map { withReferences($1, named: name, secret.element($0)) }
+      return YAMLNode(.list(named), at: node.location)
+    case .mapping(var mapping):
+      for var entry in mapping.entries {
+        entry.value = withReferences(
+          entry.value, named: "\(name).\(entry.key)", secret.entry(entry.key))
+        mapping.set(entry)
+      }
+      return YAMLNode(.mapping(mapping), at: node.location)
+    default:
+      return isSecret(node, named: name)
+        ? YAMLNode(.sensitive("\(secret: secret)"), at: node.location) : node
+    }
+  }
+
+  static func read(
     _ argument: String, reader: any SourceReader
   ) throws(Diagnostics) -> Mapping {
     if argument.hasPrefix("@") {
@@ -28,7 +130,7 @@ enum ExtraVariables {
     return try parsePairs(argument)
   }
 
-  private static let optionName = "--extra-vars"
+  private static let optionName: String = SecretName.commandLine.rawValue
 
   private static func mapping(
     file: String, reader: any SourceReader

@@ -59,9 +59,9 @@ extension PlanRequest {
   /// The playbook that runs if neither the command line nor cluster.yaml names one.
   package static let defaultPlaybook = "playbooks/site.yaml"
 
-  /// Whether the request sets only the inventory and the playbooks.
+  /// Whether the request sets only the inventory, the playbooks and variables.
   package var hasNoOptions: Bool {
-    isUnfiltered && extraVariables.isEmpty && lost == nil && newCluster == nil
+    isUnfiltered && lost == nil && newCluster == nil
   }
 
   /// Returns an unfiltered request for another playbook and inventory, with the same extra variables.

@@ -13,14 +13,18 @@ struct PlayCompiler {
   private let ansibleOptions: AnsibleOptions
   private let lostNodeNames: [String]
 
-  init(_ request: PlanRequest, _ catalogue: Catalogue, _ inventory: Inventory) {
+  init(
+    _ request: PlanRequest, _ extraVariables: ExtraVariables, _ catalogue: Catalogue,
+    _ inventory: Inventory
+  ) {
     self.catalogue = catalogue
     self.inventory = inventory
     lostNodeNames = request.lost ?? []
     ansibleOptions = AnsibleOptions(
       inventory: inventory.hostsFiles, playbooks: request.playbooks, limit: request.limit,
-      tags: request.tags, skipTags: request.skipTags, extraVariables: request.extraVariables,
-      builtInRoles: catalogue.specs.roles)
+      tags: request.tags, skipTags: request.skipTags,
+      extraVariables: extraVariables.ansibleArguments,
+      builtInRoles: catalogue.specs.roles, nativeModules: catalogue.specs.modules.flatMap(\.names))
   }
 
   /// Compiles the plays into the desired state.

@@ -15,6 +15,10 @@ extension Project {
     guard requiredFacts[.ansible] != nil else { return ExtraEnvironment() }
     var environment = try vault?.environment() ?? ExtraEnvironment()
     environment.files.merge(try await promptForVariables()) { $1 }
+    if !extraVariables.credentials.entries.isEmpty {
+      environment.files["HELIX_CREDENTIALS"] = SecretValue(
+        JSONText.write(.mapping(extraVariables.credentials)))
+    }
     return environment
   }
 
@@ -30,7 +34,7 @@ extension Project {
     let prompter = TerminalPrompter()
     var answers: [String: String] = [:]
     for prompt in prompts
-    where !extraVariableNames.contains(prompt.name) && answers[prompt.name] == nil {
+    where extraVariables.variables[prompt.name] == nil && answers[prompt.name] == nil {
       guard prompter.canAsk || prompt.defaultValue == nil else { continue }
       answers[prompt.name] = try await prompt.answer(from: prompter)
     }

@@ -20,8 +20,7 @@ package struct Project {
   package let plays: [PlayCall]
   /// The hosts that the plays or the operation select, in order and without duplicates.
   package let hosts: [HostName]
-  /// The names of the variables that `-e` sets.
-  let extraVariableNames: Set<String>
+  let extraVariables: ExtraVariables
   package let desired: DesiredState
   /// The facts that `desired` needs, by host.
   let requiredFacts: [HostName: [FactRequest]]
@@ -34,7 +33,8 @@ package struct Project {
   /// A digest of all source files, playbook names and extra variables.
   var digest: String {
     let files = sources.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
-    return shortDigest((files + request.playbooks + request.extraVariables).joined(separator: "\n"))
+    return shortDigest(
+      (files + request.playbooks + extraVariables.publicArguments).joined(separator: "\n"))
   }
 
   /// Reads an inventory without playbooks.
@@ -47,10 +47,13 @@ package struct Project {
   package static func inventory(
     _ directory: String, extraVariables: [String] = [], reader: DiskSourceReader
   ) throws(Diagnostics) -> Inventory {
-    let extraVariables = try ExtraVariables.read(extraVariables, reader: reader)
-    let inventory = try InventoryReader.read(
+    let extra = try ExtraVariables(extraVariables, reader: reader)
+    let extraVariables: Mapping = extra.variables
+    var inventory = try InventoryReader.read(
       folder: directory, reader: reader, extraVariables: extraVariables)
+    inventory.vaultedValues = VaultedValues(reader, commandLine: extra.credentials)
     return try applyingAdHocVariables(inventory, reader: reader, extraVariables: extraVariables)
+      .resolvingAliases
   }
 
   /// Applies connection variables defined in the working directory, like the ad hoc `ansible` command.
@@ -84,10 +87,12 @@ package struct Project {
     _ request: PlanRequest, operation: (any ClusterOperation)? = nil, catalogue: Catalogue,
     reader: any SourceReader
   ) throws(Diagnostics) -> Project {
-    let extraVariables = try ExtraVariables.read(request.extraVariables, reader: reader)
+    let extra = try ExtraVariables(request.extraVariables, reader: reader)
+    let extraVariables: Mapping = extra.variables
     var inventory = try InventoryReader.read(
       folder: request.inventory, reader: reader, extraVariables: extraVariables
     ).markingLost(request.lost ?? [])
+    inventory.vaultedValues = VaultedValues(reader, commandLine: extra.credentials)
     var request = request
     if request.playbooks.isEmpty {
       if operation == nil { try refuseUnselectedCluster(inventory, reader: reader) }
@@ -105,6 +110,7 @@ package struct Project {
         inventory, reader: reader, extraVariables: extraVariables)
       if operation == nil { plays = request.playbooks.map { play(applying: $0, to: inventory) } }
     }
+    inventory = inventory.resolvingAliases
     try inferUpgradeStrategy(in: &inventory, plays, request)
     let everyHost = inventory.hosts.map(\.name)
     let desired: DesiredState
@@ -118,13 +124,13 @@ package struct Project {
         inventory.autoscalers = try autoscalerPrograms()
       }
       try buildKustomizations(for: plays.flatMap(\.roles), in: &inventory, reader: reader)
-      (plays, desired) = try PlayCompiler(request, catalogue, inventory).compile(plays)
+      (plays, desired) = try PlayCompiler(request, extra, catalogue, inventory).compile(plays)
       hosts = ((request.lost == nil ? [] : everyHost) + plays.flatMap(\.hosts)).uniqued()
     }
     let targeted = try desired.targeting(request.targets)
     var project = Project(
       request: request, operation: operation, catalogue: catalogue, inventory: inventory,
-      plays: plays, hosts: hosts, extraVariableNames: Set(extraVariables.keys),
+      plays: plays, hosts: hosts, extraVariables: extra,
       desired: targeted, requiredFacts: targeted.requiredFacts, sources: [:],
       warnings: request.inventoryWarnings + inventory.warnings + warnings)
     try project.refuseFileConflicts()
@@ -252,6 +258,13 @@ package struct Project {
 }
 
 extension Inventory {
+  /// The inventory with the addresses that the SSH configuration gives its servers and agents.
+  fileprivate var resolvingAliases: Inventory {
+    var resolved: Inventory = self
+    resolved.hosts = ConnectionCheck.resolvingAliases(of: Set(clusterMembers), in: hosts)
+    return resolved
+  }
+
   /// The servers and agents.
   package var clusterMembers: [HostName] {
     (cluster?.k3s.servers ?? []) + (cluster?.k3s.agents ?? [])

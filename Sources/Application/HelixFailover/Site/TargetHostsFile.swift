@@ -1,3 +1,4 @@
+import HelixSystem
 import FoundationEssentials
 import HelixApp
 import HelixModel
@@ -29,9 +30,9 @@ struct TargetHostsFile {
   /// - Throws: a `Diagnostic` when the file cannot be written, or cluster.yaml does not select the machines as nodes.
   func write(_ machines: [TargetMachine], for purpose: Purpose) throws {
     guard inventory.cluster != nil, !machines.isEmpty else { return }
-    try OwnerOnlyFile.write(Data(text(machines, for: purpose).utf8), to: path)
+    try OwnerOnlyFile.write(text(machines, for: purpose).utf8, to: path)
     let keys: [String] = try machines.map { "\($0.publicName) \(try $0.requiredHostKey())\n" }
-    try OwnerOnlyFile.write(Data(keys.joined().utf8), to: knownHostsPath)
+    try OwnerOnlyFile.write(keys.joined().utf8, to: knownHostsPath)
     let read = try Project.inventory(path, vault: .configured { $0.skipsDecryption = true })
     try requireNodes(machines, in: read)
   }

@@ -23,16 +23,30 @@ struct Invocation {
         operands.append(word)
         continue
       }
-      let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      // Short options can be combined, as in -kK.
-      let names = word.hasPrefix("--") ? [String(parts[0])] : parts[0].dropFirst().map { "-\($0)" }
-      for option in names.compactMap(syntax.option) {
-        let attached = parts.dropFirst().first.map { String($0) }
-        let value = option.takesValue ? attached ?? rest.popFirst() : nil
-        options.append(Option(name: option.preferredName?.spelling ?? word, value: value))
+      if word.hasPrefix("--") {
+        let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        add(String(parts[0]), attached: parts.dropFirst().first, &rest)
+        continue
+      }
+      // Short options can be combined, as in -kK, and the last one can have its value attached, as in -n50 or -n=50.
+      var letters: Substring = word.dropFirst()
+      while let letter = letters.popFirst() {
+        let attached: Substring? = letters.isEmpty ? nil : letters.trimmingPrefix("=")
+        if add("-\(letter)", attached: attached, &rest) { break }
       }
     }
     operands += rest
+  }
+
+  /// Adds an option unless it is unknown, and returns whether it takes a value.
+  @discardableResult
+  private mutating func add(_ name: String, attached: Substring?, _ rest: inout ArraySlice<String>)
+    -> Bool
+  {
+    guard let option = syntax.option(name) else { return false }
+    let value: String? = option.takesValue ? attached.map { String($0) } ?? rest.popFirst() : nil
+    options.append(Option(name: option.preferredName?.spelling ?? name, value: value))
+    return option.takesValue
   }
 
   private var inventories: [String] {

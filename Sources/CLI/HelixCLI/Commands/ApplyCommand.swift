@@ -70,7 +70,7 @@ struct ApplyCommand: AsyncParsableCommand {
       throw Failure(
         .invalidInput,
         Diagnostic(
-          "cannot use --inventory, --limit, --target, --tags, --skip-tags, --lost, --new-cluster or -e with a saved plan",
+          "cannot use --inventory, --limit, --target, --tags, --skip-tags, --lost or --new-cluster with a saved plan",
           reason: "a saved plan is applied with the options it was created with",
           remedy: "remove these options, or create a new plan with them"))
     }

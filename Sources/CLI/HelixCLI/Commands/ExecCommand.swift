@@ -17,8 +17,8 @@ struct ExecCommand: AsyncParsableCommand {
       command's stderr goes to stderr. Ctrl-C stops the command on hosts where it is still \
       running.
 
-      Exit status: the highest exit status of any host; 255 if a host is unreachable or its \
-      result is unknown; 64 for invalid input; 130 if interrupted.
+      Exit status: the highest exit status of any host, which is 124 after a timeout; 255 if a \
+      host is unreachable or its result is unknown; 64 for invalid input; 130 if interrupted.
 
       Examples:
         helix-infra exec all -- uptime
@@ -118,7 +118,13 @@ struct ExecCommand: AsyncParsableCommand {
     await ParallelExec(
       shells: connections.shells, parallelism: parallelism.parallelism, clock: clock
     )
-    .run(commands, stop: stop) { answer in
+    .run(commands, stop: stop) { result in
+      var answer: ParallelExec.Answer = result
+      if var output = result.partialOutput {
+        // The host is reachable, and timeout(1) exits with the same status.
+        output.status = 124
+        answer.outcome = .ended(output)
+      }
       tally.count(answer)
       if json {
         if let line = try? ExecLine(answer).jsonLine(console.commands) { console.writeOutput(line) }
@@ -126,7 +132,7 @@ struct ExecCommand: AsyncParsableCommand {
         console.writeOutput(text.output(output, of: answer.host))
         console.note(text.errors(output, of: answer.host))
       }
-      if case .unreachable(let diagnostic) = answer.outcome { console.report([diagnostic]) }
+      if case .unreachable(let diagnostic) = result.outcome { console.report([diagnostic]) }
     }
     signals.end()
     console.note(text.summary(tally, seconds: clock.now.seconds))

@@ -84,7 +84,8 @@ package struct HelixInfra: AsyncParsableCommand {
     } catch {
       status = exitCode(for: error)
       var text = HelpSections.arranged(
-        fullMessage(for: error), inFull: hints.arguments.contains("--help-hidden"))
+        PrivateKeys.hidden(in: fullMessage(for: error)),
+        inFull: hints.arguments.contains("--help-hidden"))
       if status == .validationFailure,
         let hint = hints.unknownCommandHint ?? hints.unknownOptionHint
       {

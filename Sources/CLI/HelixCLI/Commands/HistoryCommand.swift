@@ -1,3 +1,4 @@
+import FoundationEssentials
 import ArgumentParser
 import Glibc
 import HelixApp
@@ -38,7 +39,7 @@ struct HistoryCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       switch (cluster, record) {
-      case (false, nil): list(try localRuns(), on: console)
+      case (false, nil): list(localRuns(console), on: console)
       case (false, let record?): try show(record, on: console)
       case (true, nil): list(try await fetchClusterRuns(console), on: console)
       case (true, let name?): try show(name, among: await fetchClusterRuns(console), on: console)
@@ -47,7 +48,11 @@ struct HistoryCommand: AsyncParsableCommand {
   }
 
   private func list(_ runs: [HistoryText], on console: Console) {
-    console.writeOutput(HistoryText.list(runs, width: TerminalSize(of: STDOUT_FILENO)?.width))
+    // A pager such as less shows the rows on the terminal of stderr.
+    let width: Int? =
+      TerminalSize(of: STDOUT_FILENO)?.width ?? ProcessInfo.processInfo.environment["COLUMNS"]
+      .flatMap { Int($0) } ?? TerminalSize(of: STDERR_FILENO)?.width
+    console.writeOutput(HistoryText.list(runs, width: width))
     guard runs.isEmpty else { return }
     console.note(
       cluster
@@ -55,13 +60,20 @@ struct HistoryCommand: AsyncParsableCommand {
         : "No runs in this directory. To list the runs of all operators, add --cluster.\n")
   }
 
-  private func localRuns() throws -> [HistoryText] {
+  private func localRuns(_ console: Console) -> [HistoryText] {
     let running = RunHistory.activeRuns()
     let selection = RunSelection(inventory.selection.source, isExplicit: inventory.path != nil)
-    return try RunHistory.list().compactMap { entry in
-      let run = try entry.excerpt()
-      return selection.includes(run)
-        ? HistoryText(run: run, isRunning: running.contains(entry)) : nil
+    return RunHistory.list().compactMap { entry in
+      do throws(Diagnostic) {
+        let record = try RunHistory.read(entry.path)
+        console.report([record.damage].compactMap(\.self))
+        let run = RunExcerpt(started: entry.started, events: record.lines.map(\.event))
+        return selection.includes(run)
+          ? HistoryText(run: run, isRunning: running.contains(entry)) : nil
+      } catch {
+        console.report([error.asWarning])
+        return nil
+      }
     }
   }
 
@@ -118,6 +130,7 @@ struct HistoryCommand: AsyncParsableCommand {
     // could appear aborted.
     let isRunning = RunHistory.activeRuns().contains(entry)
     let reading = try RunHistory.read(entry.path)
+    console.report([reading.damage].compactMap(\.self))
     let lines = reading.lines
     let run = RunExcerpt(started: entry.started, events: lines.map(\.event))
     let console = console.suggesting(

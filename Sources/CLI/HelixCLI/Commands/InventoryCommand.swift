@@ -43,10 +43,10 @@ struct InventoryCommand: AsyncParsableCommand {
         console.writeOutput(Data((try variables(of: host, in: inventory) + "\n").utf8))
       } else {
         switch form {
-        case .list: console.writeOutput(Data((InventoryListing.list(inventory) + "\n").utf8))
+        case .list: console.writeOutput(Data((try InventoryListing.list(inventory) + "\n").utf8))
         case .graph:
           console.writeOutput(
-            InventoryListing.graph(inventory) + "\n" + InventoryText.cloud(inventory))
+            try InventoryListing.graph(inventory) + "\n" + InventoryText.cloud(inventory))
         }
       }
     }

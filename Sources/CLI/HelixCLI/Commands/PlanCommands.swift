@@ -1,3 +1,4 @@
+import HelixSystem
 import ArgumentParser
 import FoundationEssentials
 import HelixApp
@@ -59,11 +60,8 @@ struct PlanCommand: AsyncParsableCommand {
       let project = session.project
       let plan = try await session.plan(savingFactsTo: keepAnswers).plan
       await session.close()
-      let saved = SavedPlan(
-        request: project.request, sources: project.sources, hosts: project.hosts, plan: plan,
-        key: session.fingerprints)
+      let saved = SavedPlan(plan, of: project, key: session.fingerprints)
       console.report(plan.warnings)
-      if json || out != nil, let warning = saved.storedPasswordWarning { console.report([warning]) }
       if json {
         console.writeOutput(try saved.redactedDocument(console.commands))
       } else {

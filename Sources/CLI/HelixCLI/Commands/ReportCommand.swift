@@ -1,3 +1,4 @@
+import HelixSystem
 import ArgumentParser
 import FoundationEssentials
 import HelixApp
@@ -43,7 +44,7 @@ struct ReportCommand: AsyncParsableCommand {
             remedy: "specify another file with --out"))
       }
       // Only the owner may read the report, because it contains host names and file contents.
-      try OwnerOnlyFile.write(Data(page.html.utf8), to: out)
+      try OwnerOnlyFile.write(page.html.utf8, to: out)
       console.note("wrote \(out)\n")
     }
   }
@@ -73,7 +74,9 @@ struct ReportCommand: AsyncParsableCommand {
     // Check whether the run is active before reading its record. In the opposite order, a run that has just finished
     // could appear aborted.
     let isRunning = RunHistory.activeRuns().contains(entry)
-    let timeline = RunTimeline(try RunHistory.read(entry.path).lines)
+    let record = try RunHistory.read(entry.path)
+    console.report([record.damage].compactMap(\.self))
+    let timeline = RunTimeline(record.lines)
     let style = Style.plain(
       console.commands.forRecord(arguments: timeline.start?.overview?.arguments))
     return (RunReport(timeline: timeline, isRunning: isRunning, style: style).page, entry.path)

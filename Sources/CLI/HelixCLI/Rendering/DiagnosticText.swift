@@ -84,7 +84,12 @@ struct DiagnosticText {
     }
     let start = lines[..<index].lastIndex { $0.hasPrefix("---") } ?? 0
     let document = lines[start...index] + lines[(index + 1)...].prefix { !$0.hasPrefix("---") }
-    guard document.contains(where: { $0.contains("Secret") && compact($0).contains("kind:Secret") })
+    let kinds = document.filter { $0.contains("kind") }.flatMap {
+      compact($0).matches(of: #/kind:(\w+)/#).map(\.1)
+    }
+    guard
+      kinds.contains(where: resemblesSecretKind)
+        || document.contains(where: { $0.contains("stringData") })
     else { return false }
     return lines[start...index].contains {
       compact($0).lowercased().replacing("metadata:", with: "").contains("data:")

@@ -15,7 +15,16 @@ struct DriftText {
   var diagnostics: [Diagnostic] { plan.warnings + plan.refusals }
 
   /// The output lines, which are empty if all resources were compared and no drift was found.
-  var lines: [String] { differenceLines + uncomparedResourceLines + unreachableHostLines }
+  var lines: [String] {
+    differenceLines + undeclaredLines + uncomparedResourceLines + unreachableHostLines
+  }
+
+  /// The lines for what the files do not declare; a task may declare a file that the k3s role does not know.
+  private var undeclaredLines: [String] {
+    let declared = Set(plan.changes.map(\.address))
+    return plan.notes.undeclared.filter { !declared.contains($0.key) }
+      .map { printable("\($0.key)  \($0.value)") }.sorted()
+  }
 
   private var differenceLines: [String] {
     let all = plan.changes.filter { $0.action != .none }

@@ -79,12 +79,14 @@ struct RunScreen {
     if state.phase != .ended, let activity = node.activities.first {
       // Hide the time limit once it is exceeded. A step keeps running after a timeout while it rolls back.
       let seconds = Double(activity.timeoutSeconds ?? 0)
-      let limit =
-        now - activity.timeoutStart < seconds ? "/\(DurationText(clamping: seconds).compact)" : ""
+      // A long limit is the sum of a script's own limits, and would read as an estimate until it is near.
+      let elapsed: Double = now - activity.timeoutStart
+      let isRelevant: Bool = elapsed < seconds && (seconds <= 600 || elapsed > seconds / 2)
+      let limit = isRelevant ? "/\(DurationText(clamping: seconds).compact)" : ""
       let others = node.activities.count > 1 ? " (+\(node.activities.count - 1) more)" : ""
       return Row(
         name: name, text: activityDescription(activity) + others,
-        time: DurationText(clamping: now - activity.timeoutStart).compact + limit)
+        time: DurationText(clamping: elapsed).compact + limit)
     }
     let time = DurationText(clamping: node.seconds.rounded()).compact
     switch node.failure {

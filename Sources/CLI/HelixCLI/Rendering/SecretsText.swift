@@ -79,7 +79,7 @@ struct RotationText {
 
   func render(_ rotations: [(path: String, rotation: DataKeyRotation)]) -> String {
     let files = rotations.map { path, rotation in
-      "\(path): data key \(isDone ? "rotated" : "would be rotated")\n"
+      "\(path): data key \(isDone ? "rotated" : "to be rotated")\n"
         + KeyChangeText.lines(rotation.change)
     }
     return files.joined() + advice(rotations.filter { !$0.rotation.change.removed.isEmpty })

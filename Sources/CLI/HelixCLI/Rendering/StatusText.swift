@@ -62,7 +62,9 @@ extension StatusText {
   private func snapshotLines(_ report: StatusReport) -> [Line] {
     let age = { (seconds: Int) in "\(DurationText(seconds: seconds).oneUnit()) old" }
     guard let latest = report.latestSnapshot else {
-      return report.datastore == nil ? [] : [("snapshot", "none found")]
+      let isComplete: Bool = report.nodes.allSatisfy { $0.role != .server || $0.unreachable == nil }
+      return report.datastore == nil
+        ? [] : [("snapshot", isComplete ? "none found" : "unknown: none on the reachable servers")]
     }
     let inS3 = { (seconds: Int) in "the latest in S3 is \(age(seconds))" }
     guard let server = latest.server else { return [("snapshot", inS3(latest.age))] }

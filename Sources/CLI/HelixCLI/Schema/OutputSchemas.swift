@@ -16,6 +16,9 @@ enum OutputSchemas {
     "sources": .mapping(
       of: .string(pattern: "^[0-9a-f]{64}$"),
       "the SHA-256 of every input file, and an identifier of the fingerprint key"),
+    "credentials?": .mapping(
+      of: .string(pattern: "^[0-9a-f]{64}$"),
+      "the fingerprint of each -e variable that apply needs again"),
     "hosts": .reference("texts"),
     "summary": .mapping(
       of: .integer(from: 0), "the number of changes by action; heldBack counts deferred changes"

@@ -36,7 +36,7 @@ package struct CredentialPatterns {
   }
 
   /// Returns whether a flag, key or variable of this name holds a credential.
-  static func isCredentialName(_ name: some Collection<UInt8>) -> Bool {
+  package static func isCredentialName(_ name: some Collection<UInt8>) -> Bool {
     let lower = name.map { $0 >= 0x41 && $0 <= 0x5A ? $0 + 0x20 : $0 }
     let letters = lower.filter(isAlphanumeric)
     let lastPart = lower.split { !isAlphanumeric($0) }.last ?? []

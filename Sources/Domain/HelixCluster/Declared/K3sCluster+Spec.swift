@@ -7,15 +7,6 @@ extension K3sCluster {
   package init(
     _ spec: ClusterSpec, inventory: Inventory, managed: Set<HostName>, given: Set<String> = []
   ) throws(Diagnostics) {
-    let addresses = Dictionary(
-      inventory.hosts.map { ($0.name, $0.connection.address) },
-      uniquingKeysWith: { first, _ in first }
-    )
-    let members = { (hosts: [HostName]) in
-      hosts.map {
-        Member(host: $0, address: addresses[$0] ?? $0.rawValue, nodeName: spec.k3s.nodeName(of: $0))
-      }
-    }
     var problems: [Diagnostic] = []
     let common = K3sSettings().overlaid(by: Self.settings(spec.k3s.config, &problems))
     var server = common.overlaid(by: Self.settings(spec.k3s.serverConfig, &problems))
@@ -51,8 +42,18 @@ extension K3sCluster {
     endpoint = spec.k3s.endpoint.map { Self.host(of: $0.value) }
     usesVirtualIP = spec.k3s.usesVirtualIP
     apiPort = server["https-listen-port"]?.texts.first.flatMap { Int($0) } ?? 6443
-    servers = members(spec.k3s.servers)
-    agents = members(spec.k3s.agents)
+    let connections = Dictionary(inventory.hosts.map { ($0.name, $0.connection) }) { first, _ in
+      first
+    }
+    func members(_ hosts: [HostName], _ common: K3sSettings) -> [Member] {
+      hosts.map { host in
+        Member(
+          host, connections[host], nodeName: spec.k3s.nodeName(of: host),
+          settings: hostSettings[host].map(common.overlaid) ?? common)
+      }
+    }
+    servers = members(spec.k3s.servers, server)
+    agents = members(spec.k3s.agents, agent)
     agentIndices = Dictionary(zip(spec.k3s.agents, 0...)) { first, _ in first }
     hostsWithSecretAddress = secret
     self.managedHosts = managed
@@ -198,7 +199,9 @@ extension K3sCluster {
     var settings = K3sSettings()
     for entry in mapping.entries {
       if let value = parseValue(entry, &problems) {
-        settings[entry.key] = value
+        settings[entry.key] =
+          K3sSettings.addressLists.contains(entry.key.replacing("+", with: ""))
+          ? value.withoutSpaces : value
       }
     }
     return settings
@@ -264,5 +267,24 @@ extension HostRedaction {
     self.init(
       servers: cluster.serverSettings, agents: cluster.agentSettings,
       hosts: Array(cluster.hostSettings.values), registries: cluster.registries)
+  }
+}
+
+extension K3sSettings {
+  /// The settings that k3s splits at commas without trimming the items (k3s pkg/util/strings.go, `SplitStringSlice`).
+  static let addressLists: [String] = [
+    "cluster-cidr", "cluster-dns", "node-external-dns", "node-external-ip", "node-internal-dns",
+    "node-ip",
+    "service-cidr", "tls-san",
+  ]
+}
+
+extension K3sConfigValue {
+  fileprivate var withoutSpaces: K3sConfigValue {
+    let trimmed: [Word] = words.map { word in
+      guard case .text(let text) = word else { return word }
+      return .text(text.split(separator: ",").map(\.trimmingWhitespace).joined(separator: ","))
+    }
+    return K3sConfigValue(words: trimmed, isList: isList)
   }
 }

@@ -4,22 +4,6 @@ package import HelixSpec
 
 /// The declared cluster and its precomputed values, shared by all k3s resources.
 package struct K3sCluster: Sendable {
-  package struct Member: Sendable, Hashable {
-    package var host: HostName
-    /// The host's connection address: a DNS name or an IP address.
-    package var address: String
-    /// The Kubernetes node name, which may differ from the host name.
-    package var nodeName: String
-
-    package init(host: HostName, address: String, nodeName: String? = nil) {
-      self.host = host
-      self.address = address
-      self.nodeName = nodeName ?? host.rawValue.lowercased()
-    }
-
-    package var place: Diagnostic.Place { .host(host, address: address) }
-  }
-
   package var name: String
   package var version: Located<K3sVersion>
   package var token: SecretName
@@ -84,8 +68,6 @@ package struct K3sCluster: Sendable {
       reason: "no server of the cluster is responding",
       remedy: "apply this plan, then run \(.apply)")
   }
-
-  package func url(_ server: Member) -> String { "https://\(hostAndPort(server.address))" }
 
   package var endpointURL: String? { endpoint.map { "https://\(hostAndPort($0))" } }
 

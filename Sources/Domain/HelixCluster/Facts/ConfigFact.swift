@@ -40,6 +40,8 @@ package struct InstalledConfig: Sendable, Hashable {
     return files
   }
 
+  package var dropInPaths: [String] { dropIns.map { "\(K3sPaths.configDirectory)/\($0.name)" } }
+
   /// The files of config.yaml.d, each with the keys that it sets.
   package var dropInSummaries: [String] {
     dropIns.map { ([$0.name] + ($0.entries?.values.keys.sorted() ?? [])).joined(separator: " ") }

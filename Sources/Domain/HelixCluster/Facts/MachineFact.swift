@@ -166,3 +166,12 @@ package struct MachineFacts: Sendable, Hashable {
     ].joined(separator: ", ")
   }
 }
+
+extension MachineFacts {
+  /// The boot ID of the machine that runs helix-infra, which identifies it even from a container.
+  ///
+  /// The summary is constant, so that another machine can apply a saved plan.
+  package static let localBootID = Fact<String>(
+    "local-boot-id", command: "cat /proc/sys/kernel/random/boot_id",
+    parse: { $0.output.trimmingWhitespace }, summary: { _ in "read" })
+}

@@ -26,6 +26,19 @@ package struct ClusterAPI: Sendable {
 
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
+  /// Returns the change for an object that is applied once k3s has started; only a new cluster is known to lack it.
+  package func unreadObjectChange(_ creation: ResourceChange, _ facts: inout FactReader)
+    throws(Diagnostic) -> ComparisonOutcome
+  {
+    guard try !ClusterState.read(cluster, for: operation, &facts).isNew else {
+      return .change(creation)
+    }
+    var change: ResourceChange = creation
+    (change.action, change.fields, change.isUncompared) = (.update, [], true)
+    change.reason = "not compared, because k3s is stopped; applied again once it runs"
+    return .change(change)
+  }
+
   /// The server services to wait for before using the API, which may be briefly unavailable during a restart.
   package var serverServices: [ResourceAddress] {
     cluster.managedServers.map { ClusterState.service($0.host) }

@@ -234,7 +234,7 @@ extension ClusterState {
       throw MembershipError(outcome: noRunningServerOutcome)
     }
     return .join(
-      JoinPoint(server: first.host, url: cluster.url(first), identity: .learned))
+      JoinPoint(server: first.host, url: cluster.joinURL(first), identity: .learned))
   }
 
   private func joinPoint(for node: K3sNode, ca: String) throws(MembershipError) -> JoinPoint {
@@ -271,7 +271,7 @@ extension ClusterState {
   /// because the registration address may later point to the joining server itself.
   private func joinURL(of server: K3sCluster.Member, for node: K3sNode) -> String {
     guard node.role == .agent, isEndpointServing, let url = cluster.endpointURL else {
-      return cluster.url(server)
+      return cluster.joinURL(server)
     }
     return url
   }
@@ -285,7 +285,7 @@ extension ClusterState {
       // Omit `server`, or k3s would abandon SQLite to join etcd (k3s pkg/cluster/managed.go, `assignManagedDriver`).
       if state.datastore == .sqlite { return .standalone }
       let peer = apiServer(for: node) ?? cluster.servers.first { $0.host != node.host }
-      if let peer { return .server(url: cluster.url(peer)) }
+      if let peer { return .server(url: cluster.joinURL(peer)) }
       return state.datastore == .etcd ? .clusterInit : .standalone
     }
   }
@@ -366,7 +366,8 @@ extension ClusterState {
       "cannot change servers while a server is unreachable: \(names)",
       reason: hosts.compactMap { unreachableServers[$0]?.summary }.joined(separator: "; ")
         + "; an unreachable server may hold the cluster's data or be needed for quorum",
-      remedy: "bring \(names) back online; "
+      remedy: "bring \(names) back online; to change only objects and agents meanwhile, add --limit"
+        + " 'all,!\(hosts.map(\.rawValue).joined(separator: ",!"))'; "
         + LostServers.removalRemedy(
           of: cluster.lostNodes.names.union(hosts.map(\.rawValue)).sorted()),
       at: hosts.first.map { .host($0, address: address(of: $0)) })

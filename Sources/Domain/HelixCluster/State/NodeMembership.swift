@@ -44,7 +44,7 @@ package struct JoinPoint: Sendable, Hashable {
   }
 
   package var server: HostName
-  var url: String
+  package var url: String
   package var identity: Identity
 }
 

@@ -57,6 +57,13 @@ package struct NodeSettings {
       settings["flannel-iface"] = .text(name)
     }
     if node.role == .server { settings["tls-san"] = certificateNames(settings, corrections) }
+    // Version 0.3 wrote the spaces after commas.
+    for key in K3sSettings.addressLists
+    where corrections == .postponed && installedSettings[key]?.items == settings[key]?.items
+      && installedSettings[key]?.texts != settings[key]?.texts
+    {
+      settings[key] = installedSettings[key]
+    }
     switch joinConfig {
     case .clusterInit:
       // With `cluster-init`, k3s would migrate SQLite to etcd (pkg/etcd/etcd.go, `migrateFromSQLite`).
@@ -188,6 +195,15 @@ extension NodeSettings {
       let texts = names?.texts ?? []
       names = .list(texts.contains(endpoint) ? texts : texts + [endpoint])
     }
+    // The SSH configuration differs between operators, and version 0.3 wrote the alias, so keep the installed name.
+    if corrections == .postponed, let installed = installedSettings["tls-san"],
+      let last = installed.items.last,
+      last == node.member.sshAddress?.lowercased()
+        || !isIPAddress(node.member.address) && addresses.contains(last),
+      installed.items.dropLast() == (names?.items ?? [])[...]
+    {
+      return installed
+    }
     guard let address = node.tlsSANAddress, names?.items.contains(address) != true else {
       return names
     }
@@ -205,7 +221,7 @@ extension NodeSettings {
 extension K3sNode {
   /// The server's inventory address to add to `tls-san`.
   ///
-  /// Nil if the certificate always includes the address, or if the address is only an SSH alias.
+  /// Nil if the certificate always includes the address, or if the address is not a valid name.
   package var tlsSANAddress: String? {
     let address = member.address.lowercased()
     guard role == .server, address != name, !isLoopback(address),

@@ -52,7 +52,9 @@ package struct UpgradeRound: Sendable {
   package static func read(
     in clusterState: ClusterState, _ facts: inout FactReader
   ) throws(Diagnostic) -> UpgradeRound {
-    try facts.sharedView(UpgradeRound.self) { (facts) throws(Diagnostic) in
+    try facts.sharedView(
+      UpgradeRound.self, variant: clusterState.operation.startsFromSnapshot ? ["restore"] : []
+    ) { (facts) throws(Diagnostic) in
       UpgradeRound(Members(clusterState: clusterState, observation: facts.observation))
     }
   }

@@ -50,11 +50,14 @@ package protocol Fingerprinter: Sendable {
   func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String?
   /// Returns the unkeyed SHA-256, in lower-case hex.
   func digest(of bytes: [UInt8]) -> String
+  /// Returns whether a secret has a format; false if its value is unknown.
+  func secret(_ name: SecretName, matches format: (String) -> Bool) -> Bool
   /// Returns whether the secret does not exist.
   func isMissing(_ name: SecretName) -> Bool
 }
 
 extension Fingerprinter {
+  package func secret(_ name: SecretName, matches format: (String) -> Bool) -> Bool { false }
   package func isMissing(_ name: SecretName) -> Bool { false }
   package func digest(of text: String) -> String { digest(of: Array(text.utf8)) }
 }
@@ -73,25 +76,8 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
   package var closedFiles: [String] = []
   /// The errors that would prevent the cluster from decrypting its files with these identities.
   package var problems: [Diagnostic] = []
-  /// The public keys and encrypted files used to check per-operator identities; nil if the `secrets.identity` file
-  /// exists on this machine.
-  package var personal: PerOperatorIdentities?
-
-  /// The public data needed to check a cluster's identities when each operator has a separate identity.
-  package struct PerOperatorIdentities: Hashable, Sendable, Codable {
-    /// The source from which this machine loaded its identities for the cluster.
-    package var source: String?
-    /// The encrypted files by recipient, for every public key in the project's rules or files.
-    package var files: [String: [String]]
-    /// The public keys of this machine's identities, by keyed fingerprint.
-    package var recipients: [String: String]
-
-    package init(source: String?, files: [String: [String]], recipients: [String: String]) {
-      self.source = source
-      self.files = files
-      self.recipients = recipients
-    }
-  }
+  /// Why this machine has no key for the cluster; nil if it has the file in `secrets.identity`.
+  package var missingKey: Diagnostic?
 
   package init(recipients: [String]) { self.recipients = recipients }
 }

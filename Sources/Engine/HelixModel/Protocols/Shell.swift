@@ -10,6 +10,9 @@ package enum CommandInput: Sendable {
 
 /// The exit status, stdout and stderr of a command.
 package struct CommandOutput: Sendable, Hashable {
+  /// The maximum number of bytes that are kept of each stream.
+  package static let limit: Int = 4 << 20
+
   /// The exit status; 128 + n if signal n terminated the command.
   package var status: Int
   package var output: String
@@ -55,8 +58,8 @@ package struct Command: Sendable {
   /// The callback receives the text after the prefix and must not block.
   package var onNote: (@Sendable (String) -> Void)?
   package static let notePrefix = "helix-note "
-  /// A callback that receives the stderr so far if the command times out, before `run` throws.
-  package var onTimeout: (@Sendable (String) -> Void)?
+  /// A callback that receives the output so far if the command times out, before `run` throws.
+  package var onTimeout: (@Sendable (CommandOutput) -> Void)?
 
   package init(
     _ line: String, input: CommandInput = .nothing, become: Become = .root,

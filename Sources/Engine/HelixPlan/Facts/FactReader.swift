@@ -6,6 +6,8 @@ package struct FactReader: Sendable {
   package let fingerprints: any Fingerprinter
   /// The user that `read` looks up facts for.
   package var user = Become.root
+  /// The resources of the playbooks, whether or not they change.
+  package internal(set) var declaredAddresses: Set<ResourceAddress> = []
   private var usedFacts: Set<UsedFact> = []
   /// The entries of `sharedViews` whose facts are already in `usedFacts`.
   private var usedViews: [CachedView] = []

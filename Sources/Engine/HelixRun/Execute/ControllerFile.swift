@@ -23,27 +23,17 @@ struct ControllerFile {
   /// Replaces the file atomically, creating its parent directory if needed.
   ///
   /// If the path is a symlink, as is common for dotfiles, the target is replaced and the link is preserved.
-  func write(_ text: String, mode: String) throws(Diagnostic) {
-    guard let bits = mode_t(mode, radix: 8) else {
-      throw Diagnostic("invalid file mode \"\(mode)\"")
-    }
-    let resolvedPath = LocalFile.realPath(path) ?? path
-    if let slash = resolvedPath.lastIndex(of: "/"), slash != resolvedPath.startIndex {
-      try StateDirectory.createPrivateDirectory(String(resolvedPath[..<slash]))
-    }
-    do {
-      try LocalFile.replace(resolvedPath, with: text.utf8, mode: bits)
-    } catch {
-      throw error.diagnostic("cannot write \(path)")
-    }
+  func write(_ text: String) throws(Diagnostic) {
+    try OwnerOnlyFile.write(text.utf8, to: LocalFile.realPath(path) ?? path)
   }
 }
 
 /// Returns the contents of a local file; nil if the file does not exist.
 func contents(of path: String) throws(Diagnostic) -> [UInt8]? {
   do {
-    return try LocalFile.read(path)
+    return try LocalFile.read(path, limit: 256 << 20)
   } catch {
-    throw error.diagnostic("cannot read \(path)")
+    guard error.code == EFBIG else { throw error.diagnostic("cannot read \(path)") }
+    throw Diagnostic("cannot read \(path)", reason: "it is larger than 256 MiB")
   }
 }

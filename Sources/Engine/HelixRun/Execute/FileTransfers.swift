@@ -84,31 +84,19 @@ extension InstructionRunner {
     let size = try await runQuery("stat -c %s \(shellQuoted(path))")
     let folder = ControllerFile(download.folder, home: context.home).path
     let name = path.split(separator: "/").last.map(String.init) ?? "file"
-    let (target, temporaryPath) = (
-      "\(folder)/\(name)", LocalFile.temporaryPath(of: "\(folder)/\(name)", "new")
-    )
-    do {
-      // Make Git ignore a newly created directory, because the download may contain secrets.
-      if try LocalFile.createDirectory(folder) { try LocalFile.ignoreInGit(folder) }
-      try LocalFile.create(temporaryPath, [])
-      var offset = 0
-      while true {
-        let chunk = try await readChunk(of: path, at: offset)
-        try LocalFile.append(chunk, to: temporaryPath)
-        offset += chunk.count
-        if chunk.count < Self.chunkSize { break }
-      }
-      guard offset == plainLines(size).last.flatMap({ Int($0) }) else {
-        throw incompleteDownloadError(path, at: offset)
-      }
-      try LocalFile.publish(temporaryPath, as: target, mode: 0o600)
-    } catch let error as SystemError {
-      try? LocalFile.remove(temporaryPath)
-      throw error.diagnostic("cannot write \(target)")
-    } catch {
-      try? LocalFile.remove(temporaryPath)
-      throw error
+    let target = "\(folder)/\(name)"
+    let file = try OwnerOnlyFile(target)
+    var offset = 0
+    while true {
+      let chunk = try await readChunk(of: path, at: offset)
+      try file.append(chunk)
+      offset += chunk.count
+      if chunk.count < Self.chunkSize { break }
     }
+    guard offset == plainLines(size).last.flatMap({ Int($0) }) else {
+      throw incompleteDownloadError(path, at: offset)
+    }
+    try file.finish()
     await note("downloaded to \(target)")
   }
 

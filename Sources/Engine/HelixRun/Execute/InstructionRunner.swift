@@ -188,7 +188,7 @@ extension InstructionRunner {
       case .replace: output.output
       case .merge: try context.merge(output.output, try file.readText())
       }
-    try file.write(text, mode: fetch.mode)
+    try file.write(text)
   }
 
   private func apply(_ change: AnyProviderChange) async throws {

@@ -128,6 +128,6 @@ package struct Question: Sendable, Decodable {
   /// Writes the answer to the file with the prefix `=`; an empty file means no answer.
   func writeAnswer(_ value: SecretValue?) throws(Diagnostic) {
     let text = value.map { "=" + String(decoding: $0.reveal(), as: UTF8.self) } ?? ""
-    try ControllerFile(file, home: "").write(text, mode: "0600")
+    try ControllerFile(file, home: "").write(text)
   }
 }

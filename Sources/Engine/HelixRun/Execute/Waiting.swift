@@ -57,7 +57,7 @@ extension InstructionRunner {
         if policy.connectionFailures == 1 { await note(text) } else { await report(status: text) }
       } else if !hasReportedStatus, context.clock.now - start >= Self.statusDelay {
         hasReportedStatus = true
-        await report(status: "waiting until \(wait.condition) (\(left.components.seconds) s left)")
+        await report(status: "waiting until \(wait.condition) (for at most \(wait.timeout) s)")
       }
       // Report only persistent errors, because many known errors also occur briefly during a normal start.
       if hasReportedStatus, let finding = policy.takePersistentFinding() { await report(finding) }

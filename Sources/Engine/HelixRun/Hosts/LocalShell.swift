@@ -71,12 +71,15 @@ package struct LocalShell: Shell {
     defer { withExtendedLifetime(environment) {} }
     // Capture only the variables: the closure may outlive this call, and would keep the temporary files on disk.
     let variables = environment.variables
+    // Ansible's output covers all hosts.
+    let limit: Int = CommandOutput.limit * (host == .ansible ? 64 : 1)
     do {
       let result = try await withTaskCancellationHandler {
         try await onOwnThread {
           try Program(
             call.arguments, environment: variables,
-            input: call.stdinPath.map { .file(path: $0) } ?? .bytes(call.input), hasOwnSession: true
+            input: call.stdinPath.map { .file(path: $0) } ?? .bytes(call.input), outputLimit: limit,
+            hasOwnSession: true
           ).run(
             until: deadline, isCancelled: { isCancelled.isSet },
             onLine: command.onNote.map { note in
@@ -85,14 +88,12 @@ package struct LocalShell: Shell {
                 guard text.hasPrefix(Command.notePrefix) else { return }
                 note(String(text.dropFirst(Command.notePrefix.count)))
               }
-            }, onTimeout: command.onTimeout)
+            }, onTimeout: { command.onTimeout?(CommandOutput($0)) })
         }
       } onCancel: {
         isCancelled.raise()
       }
-      return CommandOutput(
-        status: result.status, output: String(decoding: result.output, as: UTF8.self),
-        errors: String(decoding: result.errors, as: UTF8.self))
+      return CommandOutput(result)
     } catch Program.Failure.cancelled {
       throw CancellationError()
     } catch Program.Failure.timedOut {
@@ -183,4 +184,12 @@ private final class AtomicFlag: Sendable {
   private let value = Atomic(false)
   var isSet: Bool { value.load(ordering: .acquiring) }
   func raise() { value.store(true, ordering: .releasing) }
+}
+
+extension CommandOutput {
+  fileprivate init(_ result: Program.Result) {
+    self.init(
+      status: result.status, output: String(decoding: result.output, as: UTF8.self),
+      errors: String(decoding: result.errors, as: UTF8.self), isTruncated: result.isTruncated)
+  }
 }

@@ -1,3 +1,4 @@
+import Synchronization
 package import HelixModel
 
 /// Runs commands on many hosts independently, up to a parallelism limit.
@@ -15,6 +16,8 @@ package struct ParallelExec: Sendable {
     package var outcome: Outcome
     /// The duration, including the login but not the time in the queue.
     package var seconds: Double
+    /// The output of a command that timed out.
+    package var partialOutput: CommandOutput?
 
     package init(host: HostName, outcome: Outcome, seconds: Double) {
       self.host = host
@@ -79,13 +82,18 @@ extension ParallelExec {
   package func answer(of host: HostName, to command: Command) async -> Answer? {
     let start = clock.now
     let outcome: Outcome
+    let partial = Mutex<CommandOutput?>(nil)
+    var command: Command = command
+    command.onTimeout = { output in partial.withLock { $0 = output } }
     do {
       outcome = .ended(try await shells.shell(to: host).run(command))
     } catch {
       if Task.isCancelled { return nil }
       outcome = .unreachable(shells.connectionError(of: host, error))
     }
-    return Answer(host: host, outcome: outcome, seconds: (clock.now - start).seconds)
+    var answer = Answer(host: host, outcome: outcome, seconds: (clock.now - start).seconds)
+    answer.partialOutput = partial.withLock { $0 }
+    return answer
   }
 }
 

@@ -99,7 +99,7 @@ extension Observer {
       become: shells.become(on: host, as: user), effect: .query,
       timeout: host == .ansible ? Self.ansibleCheckTimeout : timeout)
     let progress = Mutex("")
-    command.onTimeout = { errors in progress.withLock { $0 = errors } }
+    command.onTimeout = { output in progress.withLock { $0 = output.errors } }
     let output: CommandOutput
     do {
       output = try await shell.run(command)

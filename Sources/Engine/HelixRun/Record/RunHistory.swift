@@ -25,6 +25,8 @@ package enum RunHistory {
     package let lines: [RunRecord.Line]
     /// Whether the last line is truncated because the run was killed while writing it.
     package let isTruncated: Bool
+    /// The warning about lines that are not events, and were skipped.
+    package var damage: Diagnostic?
 
     /// Whether the run has recorded its result.
     package var isComplete: Bool { RunExcerpt(started: "", events: lines.map(\.event)).end != nil }
@@ -95,18 +97,25 @@ package enum RunHistory {
     }
     let rows = bytes.split(separator: UInt8(ascii: "\n"))
     let lacksFinalNewline = bytes.last.map { $0 != UInt8(ascii: "\n") } ?? false
-    var lines: [RunRecord.Line] = []
+    var contents: (lines: [RunRecord.Line], damage: Diagnostic?, isTruncated: Bool) = (
+      [], nil, false
+    )
     for (index, row) in rows.enumerated() {
       do {
-        lines.append(try decodeLine(Data(row)))
+        contents.lines.append(try decodeLine(Data(row)))
+      } catch let newer as NewerVersionError {
+        throw newerVersionError(
+          newer.version, at: SourceLocation(file: path, line: index + 1, column: 1))
       } catch {
-        if lacksFinalNewline, index == rows.count - 1 {
-          return Contents(lines: lines, isTruncated: true)
+        contents.isTruncated = lacksFinalNewline && index == rows.count - 1
+        if !contents.isTruncated {
+          contents.damage = contents.damage ?? damageError(path, line: index + 1)
         }
-        throw unreadableRecordError(path, line: index + 1, error)
       }
     }
-    return Contents(lines: lines, isTruncated: false)
+    if let damage = contents.damage, contents.lines.isEmpty { throw damage }
+    return Contents(
+      lines: contents.lines, isTruncated: contents.isTruncated, damage: contents.damage?.asWarning)
   }
 
   private static func decodeLine(_ row: Data) throws -> RunRecord.Line {
@@ -119,15 +128,16 @@ package enum RunHistory {
 
   private struct NewerVersionError: Error { let version: Int }
 
-  private static func unreadableRecordError(_ path: String, line: Int, _ error: any Error)
-    -> Diagnostic
-  {
-    let location = SourceLocation(file: path, line: line, column: 1)
-    guard let newer = error as? NewerVersionError else {
-      return Diagnostic("invalid event in the run record", reason: "\(error)", at: location)
-    }
-    return Diagnostic(
-      "run record version \(newer.version) is not supported",
+  private static func damageError(_ path: String, line: Int) -> Diagnostic {
+    Diagnostic(
+      "line \(line) of the run record \(path) is damaged",
+      reason: "it is not a valid event, for example because the disk was full",
+      remedy: "delete the line or the file; no other run needs it")
+  }
+
+  private static func newerVersionError(_ version: Int, at location: SourceLocation) -> Diagnostic {
+    Diagnostic(
+      "run record version \(version) is not supported",
       reason: "this helix-infra supports version \(RunRecord.currentVersion) and older",
       remedy: "use the version of helix-infra that wrote the record, or a newer one", at: location)
   }

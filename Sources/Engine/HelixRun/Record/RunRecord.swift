@@ -101,7 +101,14 @@ package actor RunRecord: EventSink {
     }
     do {
       let bytes = try encoder.encode(line) + [UInt8(ascii: "\n")]
-      try LocalFile.write(bytes, to: descriptor)
+      let end: off_t = lseek(descriptor, 0, SEEK_END)
+      do {
+        try LocalFile.write(bytes, to: descriptor)
+      } catch {
+        // Remove the partial line, because the disk may have space again for the next event.
+        _ = ftruncate(descriptor, end)
+        throw error
+      }
       guard fsync(descriptor) == 0 else { throw SystemError.current }
     } catch let error as SystemError {
       failure = failure ?? error.diagnostic("cannot write the run record \(path)")

@@ -39,7 +39,12 @@ helix_read_step() {
     elif flock -s -n "$step/alive" true; then
       state=vanished
       # The step may have finished since the first check.
-      if [ -s "$step/status" ]; then helix_read_step; fi
+      if [ -s "$step/status" ]; then
+        helix_read_step
+      # A shutdown stops the step first. After the boot, it is started again.
+      elif [ "$(systemctl is-system-running 2>/dev/null)" = stopping ]; then
+        state=running
+      fi
     else
       state=running
     fi

@@ -2,6 +2,8 @@
 
 # The short names of the built-in roles, separated by spaces.
 helix_roles=${helix_roles?}
+# The full names of the native modules outside ansible.builtin, separated by spaces.
+helix_modules=${helix_modules?}
 # For report.py: the plays to run, and the servers of the cluster.
 helix_plays=${helix_plays?}
 helix_servers=${helix_servers?}
@@ -26,6 +28,20 @@ helix_setup() {
   printf '%s\n' "$helix_disclosure_py" >"$collection/plugins/plugin_utils/disclosure.py"
   printf '%s\n' "$helix_secrets_py" >"$collection/plugins/plugin_utils/secrets.py"
   printf '%s\n' "$helix_templates_py" >"$collection/plugins/plugin_utils/templates.py"
+  # Ansible resolves the modules of every play, also of the native ones. Their stand-ins come last on Python's path, so
+  # that an installed collection wins. Python then loads the sitecustomize that this one hides.
+  for module in $helix_modules; do
+    modules=$1/missing/ansible_collections/$(printf %s "${module%.*}" | tr . /)/plugins/modules
+    mkdir -p "$modules"
+    cat >"$modules/${module##*.}.py" <<END
+#!/bin/sh
+echo '{"failed": true, "msg": "a delegated play needs this collection: ansible-galaxy collection install ${module%.*}"}'
+END
+  done
+  printf '%s\n' 'import importlib.machinery, os, runpy, sys' 'here = os.path.dirname(__file__)' \
+    'sys.path.append(here + "/missing")' \
+    'hidden = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != here])' \
+    'hidden and runpy.run_path(hidden.origin)' >"$1/sitecustomize.py"
   # Ansible requires UTF-8.
   export LC_ALL=C.UTF-8 PYTHONPATH="$1${PYTHONPATH:+:$PYTHONPATH}" PYTHONDONTWRITEBYTECODE=1
   export ANSIBLE_STDOUT_CALLBACK=helix.infra.report ANSIBLE_NOCOLOR=1 ANSIBLE_FORCE_COLOR=0

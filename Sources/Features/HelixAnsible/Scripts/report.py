@@ -8,6 +8,7 @@ HELIX_SERVERS  the servers of the cluster: a play that could stop several takes 
 HELIX_GATES    a folder; before a batch with a server, the run waits until a file with the gate's name is there
 HELIX_PID      the process without which nobody would open a gate
 HELIX_ANSWERS  a file with what was answered to the vars_prompt of plays, as JSON
+HELIX_CREDENTIALS  a file with the credentials that were passed with -e, as JSON
 HELIX_WITHOUT_SUDO  the hosts whose sudo password was refused, and must not be tried again
 
 Checks and runs print one event in each line, as every script of helix-infra prints its notes, so that sh can read it:

@@ -134,6 +134,8 @@ class Secrets:
         for path in sorted(paths):
             self.read(path)
         self.learn_encrypted("", self.manager.extra_vars)
+        if credentials := os.environ.get("HELIX_CREDENTIALS"):
+            self.learn("", json.loads(pathlib.Path(credentials).read_text()))
         for text in context.CLIARGS.get("extra_vars") or []:
             if text.startswith("@"):
                 self.read(text[1:])

@@ -1,5 +1,5 @@
 import HelixCluster
-package import HelixModel
+import HelixModel
 package import HelixPlan
 import HelixRollout
 import HelixSpec
@@ -11,7 +11,7 @@ extension K3sService {
   }
 
   /// Returns the removals that the plan does not show for another server yet, and their snapshot.
-  package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+  func componentRemovals(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let components: [String] = newlyDisabled(&facts).filter { component in
       removalAddresses(of: component).allSatisfy { facts.changing($0) == nil }
     }

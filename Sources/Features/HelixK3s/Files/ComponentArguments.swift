@@ -68,12 +68,12 @@ extension ComponentArguments {
     let names = unknown.keys.sorted()
     let suggestions = names.compactMap { unknown[$0] }.filter { !$0.isEmpty }
     return Diagnostic(
-      "k3s on \(node.host) may not support \(names.joined(separator: " and "))",
+      "k3s may not support \(names.joined(separator: " and "))",
       reason: "the flag was not found in the k3s binary; k3s exits on an unknown component flag,"
         + " and the change is then rolled back",
       remedy: suggestions.isEmpty
         ? "check the spelling in config, server-config, agent-config or the host's k3s_config"
-        : "did you mean \(suggestions.joined(separator: " and "))?", at: node.location,
+        : "did you mean \(suggestions.joined(separator: " and "))? correct it in cluster.yaml or the host's k3s_config",
       severity: .warning)
   }
 }

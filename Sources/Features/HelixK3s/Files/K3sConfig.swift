@@ -222,6 +222,18 @@ struct K3sConfig: CorrectableResource {
     return replace([inputs.access.file(inputs.desiredSettings)], inputs.context, change: change)
   }
 
+  func undeclared(_ facts: inout FactReader) -> [ResourceAddress: String] {
+    let declared: [String] = node.cluster.files(of: node.role).map(\.path)
+    let paths: [String] =
+      facts.observation.value(of: InstalledConfig.fact, on: node.host)?.dropInPaths ?? []
+    let addresses = paths.filter { !declared.contains($0) }.map {
+      ResourceAddress(host: node.host, kind: "file", name: $0)
+    }
+    return Dictionary(addresses.map { ($0, "k3s reads this drop-in, which is not declared") }) {
+      first, _ in first
+    }
+  }
+
   /// The contents that an earlier run may have written for the same inventory.
   ///
   /// They differ in the join settings and in the automatic corrections. Nil if the installed file differs only in
@@ -237,7 +249,7 @@ struct K3sConfig: CorrectableResource {
     let variants: [K3sSettings] = [inputs.declaredSettings, inputs.desiredSettings]
     return { [cluster = node.cluster, access = inputs.access] in
       let urls: [String] =
-        cluster.servers.map(cluster.url) + [cluster.endpointURL].compactMap(\.self)
+        cluster.servers.flatMap(cluster.urls) + [cluster.endpointURL].compactMap(\.self)
       let joins: [(key: String, value: String)] =
         [("cluster-init", "true")] + urls.map { ("server", $0) }
       return variants.uniqued().flatMap { (variant: K3sSettings) -> [TemplateText] in

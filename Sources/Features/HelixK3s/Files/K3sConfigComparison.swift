@@ -77,7 +77,12 @@ struct K3sConfigComparison {
     let state = context.clusterState
     let needsRunningServer = !context.membership.isMember && !state.runningServers.isEmpty
     let servers = (needsRunningServer ? state.runningServers : cluster.servers)
-      .filter { $0.host != node.host }.map(cluster.url)
+      .filter { $0.host != node.host }.flatMap { (server: K3sCluster.Member) -> [String] in
+        // Another operator's SSH configuration may have resolved the server's name.
+        let resolved: [String] =
+          isIPAddress(server.address) ? [] : state.nodes[server.nodeName]?.addresses ?? []
+        return cluster.urls(of: server) + resolved.map(cluster.url(at:))
+      }
     return url == cluster.endpointURL && (!needsRunningServer || state.isEndpointServing)
       || servers.contains(url)
   }

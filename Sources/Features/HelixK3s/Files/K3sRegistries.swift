@@ -35,17 +35,6 @@ struct K3sRegistries: ServicePart {
     }
   }
 
-  /// Warns that removing `k3s.registries` leaves the file, which the user may want to manage from now on.
-  static func removalWarning(_ node: K3sNode, _ context: NodeContext) -> Diagnostic? {
-    guard node.cluster.registries == nil, context.state.hasGeneratedRegistries else { return nil }
-    return Diagnostic(
-      "k3s.registries was removed, but registries.yaml remains on the nodes, with any passwords",
-      reason: "helix-infra does not delete \(K3sPaths.registries), and k3s still uses it",
-      remedy: "to empty the file, apply k3s.registries: {} once; to keep the file, delete its"
-        + " first line on each node",
-      severity: .warning)
-  }
-
   private func change(
     _ instruction: Instruction, _ installed: InstalledRegistries?, _ wanted: RegistriesFile,
     isSame: Bool
@@ -76,5 +65,37 @@ struct K3sRegistries: ServicePart {
   private func changeReason(_ installed: InstalledRegistries?, isSame: Bool) -> String {
     if isSame { return "file mode differs" }
     return installed == nil ? "registries.yaml does not exist" : "registries.yaml differs"
+  }
+}
+
+/// A registries.yaml that helix-infra wrote, and that neither cluster.yaml nor a task declares.
+///
+/// It is deleted without a restart, because updating helix-infra finds files whose setting was removed long ago.
+struct RegistriesRemoval: K3sResource {
+  static let kind: String = K3sRegistries.kind
+  let node: K3sNode
+
+  init?(_ node: K3sNode, _ facts: FactReader) {
+    let task = ResourceAddress(host: node.host, kind: "file", name: K3sPaths.registries)
+    guard node.cluster.registries == nil, !facts.declaredAddresses.contains(task),
+      facts.observation.value(of: K3sHostState.fact, on: node.host)?.hasGeneratedRegistries == true
+    else { return nil }
+    self.node = node
+  }
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
+
+  var ownFacts: [FactQuery] { [] }
+
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let title: String = "delete registries.yaml on \(node.host)"
+    let change = ResourceChange(
+      .delete, fields: [FieldChange(K3sPaths.registries, before: "written by helix-infra")],
+      reason: "k3s.registries was removed; its mirrors and logins end at the next restart of k3s",
+      needsRestart: false,
+      steps: [
+        step("delete", title, on: node.host, [.run(titled: title, "rm -f \(K3sPaths.registries)")])
+      ])
+    return try node.compareInCluster(&facts) { (_, _) throws(Diagnostic) in .change(change) }
   }
 }

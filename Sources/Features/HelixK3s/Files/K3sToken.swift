@@ -61,6 +61,9 @@ package struct K3sToken: CorrectableResource {
       {
         return PartOutcome(.refused(self.unfinishedRotationError))
       }
+      if context.clusterState.isNew, let error = self.formatError(facts.fingerprints) {
+        return PartOutcome(.refused(error))
+      }
       if let obstacle = self.agentTokenRefusal(with: nodeCredentials, context) {
         return PartOutcome(.refused(obstacle))
       }
@@ -81,6 +84,27 @@ package struct K3sToken: CorrectableResource {
       }
       let file = StartupFile.text(FileWrite(path: K3sPaths.token, content: content, mode: "0600"))
       return self.writeOutcome(file, fields, context, isNew: installed == nil)
+    }
+  }
+
+  /// Returns an error if a new cluster has a token that k3s does not take as a password.
+  ///
+  /// k3s parses both formats as tokens of an existing cluster (pkg/clientaccess/token.go, `parseToken`).
+  private func formatError(_ fingerprints: any Fingerprinter) -> Diagnostic? {
+    guard !node.operation.startsFromSnapshot else { return nil }
+    let invalid: SecretName? = [node.cluster.token, node.cluster.agentToken].compactMap(\.self)
+      .first { name in
+        fingerprints.secret(name.coded(.trimmed)) { (text: String) -> Bool in
+          text.hasPrefix("K10")
+            || text.utf8.count == 23 && text.wholeMatch(of: #/[a-z0-9]{6}\.[a-z0-9]{16}/#) != nil
+        }
+      }
+    return invalid.map { name in
+      Diagnostic(
+        "the secret \"\(name.rawValue)\" cannot be the token of a new cluster",
+        reason:
+          "it starts with K10, or has the format of k3s token generate; such tokens only join an existing cluster",
+        remedy: "replace it with a plain password, such as the output of openssl rand -hex 32")
     }
   }
 

@@ -39,15 +39,29 @@ package struct ClusterKubeconfig: Resource {
     }
   }
 
+  /// The form in which version 0.3 wrote the file if the first server's address is an SSH alias.
+  ///
+  /// Such a file is kept, because the alias may resolve, and the certificate may lack the server's other name.
+  private var aliasRewrite: KubeconfigRewrite? {
+    guard cluster.endpoint == nil, let alias = cluster.servers.first?.sshAddress else { return nil }
+    return KubeconfigRewrite(server: cluster.url(at: alias), name: cluster.name)
+  }
+
+  private func serverFact(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
+    rewrite.server == aliasRewrite?.server
+      ? KubeconfigContent.serverFact(rewrite, id: "k3s-kubeconfig-alias")
+      : KubeconfigContent.serverFact(rewrite)
+  }
+
   private var localFact: Fact<KubeconfigContent?> {
     KubeconfigContent.localFact(at: spec.path.value, name: cluster.name)
   }
 
   package var requiredFacts: [FactQuery] {
-    let served = rewrite.map { rewrite in
-      cluster.servers.map { FactQuery(KubeconfigContent.serverFact(rewrite), on: $0.host) }
+    let served: [FactQuery] = [rewrite, aliasRewrite].compactMap(\.self).flatMap { rewrite in
+      cluster.servers.map { FactQuery(serverFact(rewrite), on: $0.host) }
     }
-    return cluster.facts.clusterState + (served ?? []) + [FactQuery(localFact, on: .controller)]
+    return cluster.facts.clusterState + served + [FactQuery(localFact, on: .controller)]
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -61,7 +75,9 @@ package struct ClusterKubeconfig: Resource {
     }
     if let local, wouldOverwriteOthers(in: local) { return .refused(otherClustersError) }
     let isRenewed = try renewsAdminCertificate(source, &facts)
-    if !isRequested, !isRenewed, let local, try isCurrent(local, rewrite, clusterState, &facts) {
+    let installed: KubeconfigRewrite =
+      aliasRewrite.flatMap { $0.server == local?.entryServer ? $0 : nil } ?? rewrite
+    if !isRequested, !isRenewed, let local, try isCurrent(local, installed, clusterState, &facts) {
       return .unchanged(reason: "\(spec.path.value) already points to cluster \(cluster.name)")
     }
     if !isRequested, !isRenewed, clusterState.isStopped, local?.mode == "600" {
@@ -192,7 +208,7 @@ package struct ClusterKubeconfig: Resource {
       local.clusterCount == 1 || (local.entryServer ?? rewrite.server) == rewrite.server
     else { return false }
     for server in clusterState.runningServers {
-      let served = try facts.read(KubeconfigContent.serverFact(rewrite), on: server.host)
+      let served = try facts.read(serverFact(rewrite), on: server.host)
       guard let served, !served.valueFingerprints.isEmpty else { continue }
       if shouldMerge(into: local)
         ? served.valueFingerprints.isSubset(of: local.valueFingerprints)

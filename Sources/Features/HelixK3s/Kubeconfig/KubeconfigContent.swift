@@ -21,9 +21,11 @@ struct KubeconfigContent: Sendable, Hashable {
   /// Returns a fact that summarizes a server's rewritten kubeconfig.
   ///
   /// The value is nil if the server has no kubeconfig yet.
-  static func serverFact(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
+  static func serverFact(_ rewrite: KubeconfigRewrite, id: String = "k3s-kubeconfig") -> Fact<
+    KubeconfigContent?
+  > {
     Fact<KubeconfigContent?>(
-      "k3s-kubeconfig",
+      id,
       command: """
         : inline
         \(summaryLibrary)

@@ -8,7 +8,7 @@ package struct KubeconfigMerger: Sendable {
 
   /// Merges `incoming` into `existing`, replacing entries that have the same name.
   ///
-  /// All other entries are preserved. A replaced context keeps its namespace.
+  /// All other entries are preserved. A replaced entry keeps the fields that the user has added, such as `proxy-url`.
   ///
   /// - Throws: A `Diagnostic` if either input is not a kubeconfig. The error never quotes the inputs, because they
   ///   contain private keys.
@@ -19,7 +19,7 @@ package struct KubeconfigMerger: Sendable {
     guard let existing, existing.contains(where: { !$0.isWhitespace }) else { return incoming }
     var merged = try parseConfig(existing, called: "the existing kubeconfig")
     for list in ["clusters", "contexts", "users"] {
-      let added = (new[list]?.list ?? []).map { keepingNamespace($0, of: merged[list]?.list ?? []) }
+      let added = (new[list]?.list ?? []).map { keepingOwnFields($0, of: merged[list]?.list ?? []) }
       let names = Set(added.compactMap { $0.mapping?["name"]?.scalarText })
       let kept = (merged[list]?.list ?? []).filter { entry in
         entry.mapping?["name"]?.scalarText.map { !names.contains($0) } ?? true
@@ -34,14 +34,25 @@ package struct KubeconfigMerger: Sendable {
     return ManifestText.write(merged)
   }
 
-  private func keepingNamespace(_ added: YAMLNode, of existing: [YAMLNode]) -> YAMLNode {
+  /// The fields that select or verify credentials, which conflict with those of the new entry.
+  private static let credentialFields: Set<String> = [
+    "auth-provider", "certificate-authority", "client-certificate", "client-key", "exec",
+    "insecure-skip-tls-verify",
+    "password", "token", "tokenFile", "username",
+  ]
+
+  private func keepingOwnFields(_ added: YAMLNode, of existing: [YAMLNode]) -> YAMLNode {
     let name = added.mapping?["name"]?.scalarText
     let old = existing.first { $0.mapping?["name"]?.scalarText == name }
-    guard let namespace = old?.mapping?["context"]?.mapping?.entry("namespace") else {
-      return added
+    let parts: [Mapping.Entry] = ["cluster", "context", "user"].compactMap { part in
+      guard let new = added.mapping?[part]?.mapping, let fields = old?.mapping?[part]?.mapping
+      else { return nil }
+      let own = fields.entries.filter {
+        new[$0.key] == nil && !Self.credentialFields.contains($0.key)
+      }
+      return entry(part, .mapping(Mapping(own)))
     }
-    let kept = Mapping([entry("context", .mapping(Mapping([namespace])))])
-    return added.overlaid(by: YAMLNode(.mapping(kept), at: added.location))
+    return added.overlaid(by: YAMLNode(.mapping(Mapping(parts)), at: added.location))
   }
 
   private func entry(_ key: String, _ value: Value) -> Mapping.Entry {

@@ -79,7 +79,7 @@ extension LabelsAndTaintsUpdate {
     }
     return [
       FieldChange(
-        "remembered", before: Self.commaSeparated(liveState.recordedNames),
+        "managed labels and taints", before: Self.commaSeparated(liveState.recordedNames),
         after: Self.commaSeparated(namesToRecord))
     ]
   }

@@ -31,6 +31,11 @@ helix_member_is_stalled() (
 helix_quorum_allows_stop() (
   if ! helix_members || ! metrics=$(helix_http 127.0.0.1 2381 /metrics); then
     echo 'cannot read the state of the other etcd members'
+    # curl exits with 58 or 77 if it cannot read a certificate, as under an AppArmor profile.
+    tls=$helix_data/server/tls/etcd status=0
+    message=$(curl -sS --noproxy '*' -m 2 -o /dev/null --cacert "$tls/server-ca.crt" --cert "$tls/client.crt" \
+      --key "$tls/client.key" https://127.0.0.1:2379/version 2>&1) || status=$?
+    case $status in 58 | 77) printf '%s\n' "$message" ;; esac
     exit 2
   fi
   voters=0 connected=0 stalled=''

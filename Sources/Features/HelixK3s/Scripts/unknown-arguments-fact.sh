@@ -9,26 +9,28 @@ set -- "$@"
 
 . data-dir.sh
 
-helix_program=$helix_data/data/current/bin/k3s
+# After a rollback, `current` still links to the newer version (k3s cmd/k3s/main.go, `extract`).
+helix_program=$(readlink /proc/[0-9]*/exe | grep -m 1 "^$helix_data/data/.*/bin/k3s$") ||
+  helix_program=$helix_data/data/current/bin/k3s
 # Prints the longest text in the program that is one edit away from a name.
 helix_near() {
-  awk -v name="$1" 'BEGIN { letters = "abcdefghijklmnopqrstuvwxyz0123456789-"
-    for (i = 0; i <= length(name); i++) {
+  awk -v name="$1" 'BEGIN { for (i = 0; i <= length(name); i++) {
       head = substr(name, 1, i); tail = substr(name, i + 1)
-      if (tail != "") print head substr(tail, 2)
-      if (length(tail) > 1) print head substr(tail, 2, 1) substr(tail, 1, 1) substr(tail, 3)
-      for (k = 1; k <= length(letters); k++) {
-        letter = substr(letters, k, 1)
-        print head letter tail
-        if (tail != "") print head letter substr(tail, 2)
-      }
-    } }' | grep -v -e '^-' -e '-$' | grep -aoF -f - "$helix_program" |
-    awk '{ if (length($0) > length(best)) best = $0 } END { print best }'
+      print head "[a-z0-9-]?" substr(tail, 2)
+      print head substr(tail, 2, 1) substr(tail, 1, 1) substr(tail, 3)
+      if (i) print head "[a-z0-9-]" tail
+    } }' | grep -aoE -f - "$helix_program" | grep -vxE "$1|-.*|.*-" |
+    awk 'length($0) > length(best) { best = $0 } END { print best }'
+}
+# Go stores its strings without separators, so a name is rejected only if each occurrence is certain to be part of
+# another one: it is between two hyphens, or it is one of several that continue with the same plural `s`.
+helix_has_flag() {
+  grep -aoE "$1s?|-$1-|$(echo "$1" | tr - _)" "$helix_program" |
+    awk -v plural="$1s" '$0 == plural { n++; next } !/^-/ { n = 1; exit } END { exit n != 1 }'
 }
 helix_found=$(grep -so '[^a-z-]\(--\)*[a-z0-9][a-z0-9_.-]*+*=' /etc/rancher/k3s/config.yaml) || :
 [ ! -f "$helix_program" ] || for helix_name in "$@"; do
   case $helix_found in *[!a-z-]"$helix_name"[+=]* | *--"$helix_name"[+=]*) continue ;; esac
-  grep -qaF -e "$helix_name" -e "$(echo "$helix_name" | tr - _)" "$helix_program" ||
-    echo "unknown $helix_name $(helix_near "$helix_name")"
+  helix_has_flag "$helix_name" || echo "unknown $helix_name $(helix_near "$helix_name")"
 done
 echo end

@@ -52,6 +52,10 @@ package struct K3sService: K3sResource {
       + (node.operation.rotation?.requiredFacts(of: node) ?? []) + node.restartQueries
   }
 
+  package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    try componentRemovals(&facts) + [RegistriesRemoval(node, facts)].compactMap(\.self)
+  }
+
   /// The server that initializes the cluster if this node is the second server; otherwise nil.
   private var firstServer: K3sNode? {
     let servers = node.cluster.managedServers
@@ -72,8 +76,7 @@ package struct K3sService: K3sResource {
       else {
         return .unchanged(
           reason: "running and joined to the cluster",
-          warning: self.failedUpgradeWarning(context)
-            ?? K3sRegistries.removalWarning(self.node, context))
+          warning: self.failedUpgradeWarning(context))
       }
       if let diagnostic = self.stoppedClusterDeferral(context) { return .deferred(diagnostic) }
       if decision.isRestart,
@@ -93,7 +96,7 @@ package struct K3sService: K3sResource {
         addresses: NodeAddressUpdate(
           self.node, try facts.read(MachineFacts.fact, on: self.node.host)))
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
-        let url = self.node.cluster.url(self.node.member)
+        let url = self.node.cluster.joinURL(self.node.member)
         steps.firstServerConfig = try NodeSettings(server, .server(url: url), &facts).settings(
           .written)
       }
@@ -272,10 +275,7 @@ package struct K3sService: K3sResource {
       reason: decision.reason,
       disruption: decision.isRestart
         ? context.clusterState.restartDescription(node, release: context.versionChange) : nil,
-      warnings: [
-        crashLoopWarning(context), irreversibleUpgradeWarning(context),
-        K3sRegistries.removalWarning(node, context),
-      ].compactMap(\.self),
+      warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
       steps: steps.all)
     if decision.isRestart {
       steps.watchSeconds = node.cluster.rollout.watchSeconds

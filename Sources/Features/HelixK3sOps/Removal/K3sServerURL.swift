@@ -35,7 +35,7 @@ struct K3sServerURL: Resource {
     guard let server = remaining.first else {
       return .unchanged(reason: "no other server is available")
     }
-    let other = node.cluster.url(server)
+    let other = node.cluster.joinURL(server)
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("server", before: url, after: other)],
@@ -49,7 +49,8 @@ struct K3sServerURL: Resource {
 
   private func leavingServer(at url: String) -> K3sCluster.Member? {
     node.cluster.servers.first {
-      leavingNodeNames.contains($0.nodeName) && url.hasPrefix(node.cluster.url($0))
+      leavingNodeNames.contains($0.nodeName)
+        && node.cluster.urls(of: $0).contains(where: url.hasPrefix)
     }
   }
 

@@ -117,6 +117,15 @@ extension NodeRemoval {
         "\(node.host) is still in the inventory",
         reason: "the next apply would add it to the cluster again",
         remedy: "delete it from the inventory after the removal", severity: .warning))
+    if cluster.endpoint == nil, cluster.kubeconfig != nil, node.host == cluster.servers.first?.host
+    {
+      warnings.append(
+        Diagnostic(
+          "the kubeconfig has the address of \(node.host)",
+          reason: "kubectl cannot connect after the removal",
+          remedy: "after you delete the host from the inventory, update the kubeconfig: \(.apply)",
+          severity: .warning))
+    }
     if cluster.endpoint == node.member.address {
       warnings.append(
         Diagnostic(

@@ -31,7 +31,7 @@ extension SnapshotRestore {
     -> [HostName: Instruction]
   {
     let known: [String] =
-      cluster.servers.map(cluster.url) + [cluster.endpointURL].compactMap(\.self)
+      cluster.servers.flatMap(cluster.urls) + [cluster.endpointURL].compactMap(\.self)
     var updates: [HostName: Instruction] = [:]
     for agent in restartedAgents where facts.isReachable(agent.host) {
       guard
@@ -41,7 +41,7 @@ extension SnapshotRestore {
       else { continue }
       updates[agent.host] = .run(
         titled: "point the config to \(server.host)",
-        K3sServerURL.replacementScript(from: url, to: cluster.url(server)))
+        K3sServerURL.replacementScript(from: url, to: cluster.joinURL(server)))
     }
     return updates
   }

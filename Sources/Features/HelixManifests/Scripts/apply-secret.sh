@@ -4,7 +4,7 @@
 
 namespace=${namespace?}
 name=${name?}
-# What to do with an existing Secret: `replace` its values, `keep` it, or `append` to its age identities.
+# What to do with an existing Secret: `replace` its values, or `keep` it.
 existing=${existing?}
 # The jsonpath of the phase record's entry that marks the Secret as handed over, or empty.
 left_path=${left_path?}
@@ -20,20 +20,12 @@ if [ -n "$left_path" ]; then
 fi
 live=$(helix_kubectl -n "$namespace" get secret "$name" --ignore-not-found -o name)
 # In a `once` phase, an existing Secret may belong to another manager.
-if [ -n "$left_path" ] && [ "$existing" = keep ] && [ -n "$live" ]; then exit 0; fi
+if [ "$existing" = keep ] && [ -n "$live" ]; then exit 0; fi
 # The annotation is removed first. Otherwise kubectl adopts the fields of the annotation's owner, and deletes those
 # that are not in the manifest.
 [ -z "$live" ] ||
   helix_kubectl -n "$namespace" annotate secret "$name" kubectl.kubernetes.io/last-applied-configuration- >/dev/null
-case $existing in
-keep) [ -z "$live" ] || exit 0 ;;
-append)
-  live=$(helix_kubectl -n "$namespace" get secret "$name" -o jsonpath='{.data.age\.agekey}')
-  added=$(printf '%s\n' "$manifest" | sed -n '2s/^{"age\.agekey":"\(.*\)"}$/\1/p')
-  both=$(for keys in "$live" "$added"; do printf '%s' "$keys" | base64 -d; echo; done |
-    awk 'NF && !seen[$0]++' | base64 | tr -d '\n')
-  manifest=$(printf '%s\n' "$manifest" | sed -n 1p; printf '{"age.agekey":"%s"}\n}\n' "$both") ;;
-esac
+
 printf '%s\n' "$manifest" | helix_kubectl apply --server-side --force-conflicts \
   --field-manager=helix-infra -f - >/dev/null
 wanted=$(printf '%s\n' "$manifest" | sed -n '2s/^{\(.*\)}$/\1/p')

@@ -1,4 +1,4 @@
-# Prints a Secret without its values: `type`, `value KEY FINGERPRINT`, `identity FINGERPRINT KEY [PUBLIC-KEY]`,
+# Prints a Secret without its values: `type`, `value KEY FINGERPRINT`, `identity FINGERPRINT`,
 # `label KEY VALUE`, `managers JSON`, `immutable`, `copied`, `annotation KEY FINGERPRINT` and `whole`; or `absent`, or
 # `unserved`.
 
@@ -47,12 +47,9 @@ elif [ -n "$helix_all" ]; then
   helix_entries 2 | while read -r helix_key helix_value; do
     printf 'value %s %s\n' "$helix_key" "$(printf '%s' "$helix_value" | base64 -d | helix_fingerprint)"
     case $helix_key in *.agekey)
-      # helix-infra and age-keygen write the public key in a comment before each identity.
-      printf '%s' "$helix_value" | base64 -d | tr -d '\r' | awk '
-        /^# public key: age1[a-z0-9]+$/ { public = $4 }
-        /^AGE-SECRET-KEY-/ { print $1, public; public = "" }' |
-        while read -r helix_line helix_public; do
-          printf 'identity %s %s %s\n' "$(printf '%s' "$helix_line" | helix_fingerprint)" "$helix_key" "$helix_public"
+      printf '%s' "$helix_value" | base64 -d | tr -d '\r' | awk '/^AGE-SECRET-KEY-/ { print $1 }' |
+        while read -r helix_line; do
+          printf 'identity %s\n' "$(printf '%s' "$helix_line" | helix_fingerprint)"
         done ;;
     esac
   done

@@ -156,7 +156,9 @@ struct FirewallCheck {
       "\(manager.name) on \(node.host) \(proven.isEmpty ? "may block" : "blocks") \(ports) from \(senders)",
       reason: "the cluster needs \(needs.joined(separator: ", "))",
       remedy: FirewallFix(manager: manager, blockedTraffic: gaps).remedy(on: node.host),
-      fixedBy: [manager.name, ".nft"],
+      fixedBy: ["", "/etc/", "/etc/default/", "/etc/sysconfig/"].map { $0 + manager.name } + [
+        "*.nft", "*-persistent",
+      ],
       blocks: proven.contains(where: \.requiredPort.isEssential) ? .newNode : .noNode)
   }
 }

@@ -21,12 +21,24 @@ struct HostProblem: Sendable {
   var diagnostic: Diagnostic
   /// The host on which the fix must be applied.
   var host: HostName
-  /// Lowercase keywords that identify native tasks that may fix the problem.
+  /// The native tasks that may fix the problem; nil if only the inventory can fix it.
   ///
-  /// The keywords are matched as substrings of file paths, package names and service names. They are nil if
-  /// only the inventory can fix the problem.
+  /// A keyword is the start of a path, such as `/etc/fstab`, the end of a name, such as `*.mount`, or the whole name of
+  /// a package or a service. It is in lower case.
   var fixKeywords: [String]?
   var blockedNodes = Scope.newNode
+
+  /// The keywords of the tasks that may create an address, an interface or a route.
+  static let networkKeywords: [String] = [
+    "/etc/dhcp", "/etc/keepalived/", "/etc/nebula/", "/etc/netplan/", "/etc/network/",
+    "/etc/networkmanager/",
+    "/etc/openvpn/", "/etc/sysconfig/network", "/etc/systemd/network/", "/etc/wireguard/", "*route",
+    "dhcpcd",
+    "ifupdown", "keepalived", "nebula", "netbird", "netplan.io", "network-manager", "networking",
+    "networkmanager", "openvpn", "openvpn-client", "openvpn-server", "systemd-networkd",
+    "tailscale", "tailscaled",
+    "wg-quick", "wireguard", "wireguard-tools", "zerotier-one",
+  ]
 
   func outcome(isNewNode: Bool, _ facts: FactReader) -> ComparisonOutcome {
     var diagnostic = diagnostic
@@ -53,7 +65,12 @@ extension FactReader {
     return !changing("task", on: host).isEmpty
       || kinds.flatMap { changing($0, on: host) }.contains {
         let name = $0.resource.address.name.lowercased()
-        return keywords.contains { name.contains($0) }
+        let unit: Substring = name.prefix { $0 != "@" }.replacing(".service", with: "")
+        return keywords.contains { (keyword: String) -> Bool in
+          keyword.hasPrefix("/")
+            ? name.hasPrefix(keyword)
+            : keyword.hasPrefix("*") ? unit.hasSuffix(keyword.dropFirst()) : unit == keyword
+        }
       }
   }
 }

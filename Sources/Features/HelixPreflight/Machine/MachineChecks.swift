@@ -24,7 +24,7 @@ struct MachineChecks {
 // MARK: - Cgroups
 
 extension MachineChecks {
-  private static let bootFiles = ["/boot/", "cmdline.txt", "grub"]
+  private static let bootFiles = ["/boot/", "/etc/default/grub", "cmdline.txt"]
 
   private var memoryCgroupProblem: HostProblem? {
     guard !machine.hasMemoryController else { return nil }
@@ -56,7 +56,7 @@ extension MachineChecks {
 // MARK: - Disks
 
 extension MachineChecks {
-  private static let mountFiles = ["fstab", ".mount"]
+  private static let mountFiles = ["/etc/fstab", "*.mount"]
 
   private var diskSpaceProblem: HostProblem? {
     node.diskError(to: isNewNode ? .install : .run, on: machine).map {
@@ -119,7 +119,7 @@ extension MachineChecks {
       remedy: "add a default route to the host's network configuration. On a network without a"
         + " gateway, this route is enough until the next boot:"
         + " \(.asRoot("ip \(family == .ipv6 ? "-6 " : "")route add default dev \(shellQuoted(device)) metric 50000", on: node.host))",
-      fixedBy: ["netplan", "network", "dhcp", "route"])
+      fixedBy: HostProblem.networkKeywords)
   }
 
   private func isSet(_ key: String) -> Bool {
@@ -144,6 +144,6 @@ extension SELinuxState {
         ?? "k3s publishes the policy only for RPM-based distributions; build it from"
         + " https://github.com/k3s-io/k3s-selinux, load it with semodule, and copy it to"
         + " /usr/share/selinux/packages/k3s.pp",
-      fixedBy: ["selinux"])
+      fixedBy: ["/etc/selinux/", "*-selinux"])
   }
 }

@@ -11,11 +11,6 @@ package struct SettingChecks {
   private let startup: K3sStartup
   private let mayGainAddresses: Bool
 
-  /// Keywords of the native tasks that may create an address or an interface; see `HostProblem.fixKeywords`.
-  private static let networkKeywords = [
-    "dhcp", "keepalived", "nebula", "net", "tailscale", "vpn", "wg", "wireguard", "zerotier",
-  ]
-
   package init(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) {
     self.node = node
     machine = try facts.read(MachineFacts.fact, on: node.host)
@@ -26,7 +21,7 @@ package struct SettingChecks {
       servers: try servers.map { (server) throws(Diagnostic) in
         try facts.sharedView(K3sStartup.Settings.self) { Self.settings(of: server, $0.observation) }
       }, version: clusterState.effectiveVersion)
-    mayGainAddresses = facts.mayChange(Self.networkKeywords, on: node.host)
+    mayGainAddresses = facts.mayChange(HostProblem.networkKeywords, on: node.host)
   }
 
   /// Returns the settings that k3s will start with, including config.yaml.d if the run has read it.
@@ -40,15 +35,18 @@ package struct SettingChecks {
 
   /// The error that refuses a restart, because k3s would not start again.
   package var restartError: Diagnostic? {
-    (fatalSettings + missingOnHost(isNewNode: false)).first { $0.blockedNodes != .noNode }?
-      .diagnostic
+    (fatalSettings + missingOnHost(isNewNode: false) + [missingFamily].compactMap(\.self)).first {
+      $0.blockedNodes != .noNode
+    }?
+    .diagnostic
   }
 
   /// Returns the problems of the node; the inventory's warnings already cover the settings of a running one.
   func problems(isNewNode: Bool, _ peers: ClusterPeers) -> [HostProblem] {
     let missing = missingOnHost(isNewNode: isNewNode)
     guard isNewNode else { return missing }
-    return fatalSettings + [sharedAddress(peers), subnetShortage].compactMap(\.self) + missing
+    return fatalSettings + [sharedAddress(peers), subnetShortage, missingFamily].compactMap(\.self)
+      + missing
   }
 
   private func problem(_ name: String, _ diagnostic: Diagnostic) -> HostProblem {
@@ -88,6 +86,24 @@ package struct SettingChecks {
     let isBlocking = required.isFatal || isNewNode && required.isNodeAddress
     if !isBlocking || isUncertain { problem.blockedNodes = .noNode }
     return [problem]
+  }
+
+  /// The problem of a host on which k3s cannot detect an address for each pod network.
+  private var missingFamily: HostProblem? {
+    let addresses: [String] = machine.addresses + machine.interfaces.map(\.network.description)
+    let own: [IPFamily] = addresses.filter { !$0.hasPrefix("fe80:") }.compactMap {
+      IPAddress(String($0.prefix { $0 != "/" }))?.family
+    }
+    guard !own.isEmpty, startup.nodeAddresses.isEmpty,
+      let family = startup.podFamilies.first(where: { !own.contains($0) })
+    else { return nil }
+    return node.problem(
+      "ip-family", "\(node.host) has no \(family.rawValue) address",
+      reason: "cluster-cidr has an \(family.rawValue) network, so k3s would fail to start",
+      remedy:
+        "give the host an \(family.rawValue) address, or remove that network from cluster-cidr and service-cidr",
+      fixedBy: HostProblem.networkKeywords + ["/etc/sysctl"],
+      blocks: node.operation.startsFromSnapshot ? .noNode : .newNode)
   }
 
   private func isMissing(_ required: K3sStartup.HostRequirement) -> Bool {

@@ -21,20 +21,13 @@ struct MemoryCgroup: Resource {
     [FactQuery(MachineFacts.fact, on: host), FactQuery(K3sHostState.fact, on: host)]
   }
 
-  /// The boot ID of the machine that runs helix-infra, which identifies it even from a container.
-  ///
-  /// The summary is constant, so that another machine can apply a saved plan.
-  private static let localBootID = Fact<String>(
-    "local-boot-id", command: "cat /proc/sys/kernel/random/boot_id",
-    parse: { $0.output.trimmingWhitespace }, summary: { _ in "read" })
-
   func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
     guard let machine = try? facts.read(MachineFacts.fact, on: host), !machine.hasMemoryController,
       let path = machine.kernelCommandLineFile
     else { return [] }
     return [
       FactQuery(KernelCommandLine.fact(path), on: host),
-      FactQuery(Self.localBootID, on: .controller),
+      FactQuery(MachineFacts.localBootID, on: .controller),
     ]
   }
 
@@ -87,7 +80,7 @@ struct MemoryCgroup: Resource {
     let reason: String
     if state.units.values.contains(where: \.isRunning) {
       reason = "k3s runs on it"
-    } else if try facts.read(Self.localBootID, on: .controller) == machine.bootID {
+    } else if try facts.read(MachineFacts.localBootID, on: .controller) == machine.bootID {
       reason = "helix-infra runs on it"
     } else {
       return nil

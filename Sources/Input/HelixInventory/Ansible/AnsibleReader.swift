@@ -41,6 +41,10 @@ struct AnsibleReader {
     warnings += finder.warnings
     guard problems.isEmpty else { return nil }
     guard var draft = inventoryDraft() else { return nil }
+    guard !draft.hasTooManyHosts else {
+      problems += draft.problems
+      return nil
+    }
     draft.reconcile()
     problems += draft.problems
     warnings += draft.warnings

@@ -5,7 +5,7 @@ enum HostRange {
   /// The maximum number of expanded names.
   ///
   /// The limit is far above any real inventory, and prevents a typo from exhausting memory.
-  private static let maxNames = 100_000
+  static let maxNames = 100_000
 
   /// Returns the expanded host names, and `ansible_port` if the text ends in a port (`web:2222`).
   static func expand(

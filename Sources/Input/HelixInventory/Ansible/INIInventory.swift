@@ -28,8 +28,11 @@ struct INIInventory {
 
   mutating func read(_ text: String) {
     // Skip the byte order mark that some editors add.
-    let text = text.first == "\u{FEFF}" ? text.dropFirst() : text[...]
-    let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+    let text: String = text.first == "\u{FEFF}" ? String(text.dropFirst()) : text
+    // Ansible also ends a line at a lone CR.
+    let lines = text.replacing("\r\n", with: "\n").split(omittingEmptySubsequences: false) {
+      $0 == "\n" || $0 == "\r"
+    }
     for (number, line) in lines.enumerated() {
       let content = line.trimmingWhitespace
       guard let first = content.first, first != "#", first != ";" else { continue }
@@ -107,7 +110,7 @@ struct INIInventory {
     }
     let namePlace = SourceLocation(
       file: file, line: place.line, column: place.column, length: name.count)
-    var hosts = try HostRange.expand(Located(name, at: namePlace))
+    var hosts = try draft.expand(Located(name, at: namePlace))
     for word in words.dropFirst() {
       guard let equals = word.firstIndex(of: "=") else {
         throw Diagnostic(

@@ -35,6 +35,9 @@ struct InventoryDraft {
   private(set) var hostNames: [HostName] = []
   var problems: [Diagnostic] = []
   var warnings: [Diagnostic] = []
+  private var entryCount: Int = 0
+
+  var hasTooManyHosts: Bool { entryCount > HostRange.maxNames }
 
   init() {
     addGroup(Self.all, at: nil)
@@ -64,6 +67,23 @@ struct InventoryDraft {
       return
     }
     link(parent, to: child)
+  }
+
+  /// Expands the ranges in a host entry, within the limit for the whole inventory.
+  mutating func expand(_ text: Located<String>) throws(Diagnostic) -> (
+    names: [HostName], variables: Mapping
+  ) {
+    guard !hasTooManyHosts else { return ([], Mapping()) }
+    let hosts = try HostRange.expand(text)
+    entryCount += hosts.names.count
+    guard !hasTooManyHosts else {
+      throw Diagnostic(
+        "the inventory lists more than \(HostRange.maxNames) hosts",
+        reason: "a host counts once for each group that lists it",
+        remedy: "check the start and end of each range",
+        at: text.location)
+    }
+    return hosts
   }
 
   mutating func addHost(_ name: HostName, to group: String, at location: SourceLocation) {

@@ -18,7 +18,16 @@ package enum InventoryListing {
   private static let noLocation = SourceLocation(file: "")
 
   /// Returns the JSON output of `ansible-inventory --list`.
-  package static func list(_ inventory: Inventory) -> String { JSONText.write(node(inventory)) }
+  package static func list(_ inventory: Inventory) throws(Diagnostic) -> String {
+    var size: Int = 0
+    for host in inventory.hosts {
+      size += self.size(of: .mapping(host.variables))
+      guard size <= maxBytes else {
+        throw tooLargeError("every host repeats the variables of its groups")
+      }
+    }
+    return JSONText.write(node(inventory))
+  }
 
   /// Returns the JSON output of `ansible-inventory --host`.
   ///
@@ -36,13 +45,30 @@ package enum InventoryListing {
   }
 
   /// Returns the output of `ansible-inventory --graph`.
-  package static func graph(_ inventory: Inventory) -> String {
+  package static func graph(_ inventory: Inventory) throws(Diagnostic) -> String {
     let groups = Dictionary(
       inventory.groups.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-    return lines(of: "all", in: groups).joined(separator: "\n")
+    return try lines(of: "all", in: groups).joined(separator: "\n")
   }
 
   // MARK: - Helpers
+
+  private static let maxBytes: Int = 128 << 20
+
+  private static func tooLargeError(_ reason: String) -> Diagnostic {
+    Diagnostic(
+      "the output would be larger than \(maxBytes >> 20) MiB", reason: reason,
+      remedy: "show one host with --host")
+  }
+
+  private static func size(of value: Value) -> Int {
+    switch value {
+    case .text(let text): 16 + text.utf8.count
+    case .list(let nodes): nodes.reduce(16) { $0 + size(of: $1.value) }
+    case .mapping(let mapping): mapping.entries.reduce(16) { $0 + size(of: $1.value.value) }
+    default: 16
+    }
+  }
 
   private static func node(_ inventory: Inventory) -> YAMLNode {
     let tree = GroupTree(inventory.groups)
@@ -91,11 +117,18 @@ package enum InventoryListing {
   }
 
   /// Builds the graph iteratively, because group depth is unlimited.
-  private static func lines(of name: String, in groups: [String: HelixSpec.Group]) -> [String] {
+  private static func lines(of name: String, in groups: [String: HelixSpec.Group])
+    throws(Diagnostic) -> [String]
+  {
     var lines: [String] = []
+    var size: Int = 0
     var waiting = [(name: name, isGroup: true, depth: 0)]
     while let (name, isGroup, depth) = waiting.popLast() {
       lines.append(line(isGroup ? "@\(name):" : name, depth: depth))
+      size += 64 + 3 * depth
+      guard size <= maxBytes else {
+        throw tooLargeError("a group is repeated under each of its parents")
+      }
       guard isGroup, let group = groups[name] else { continue }
       for host in group.hosts.reversed() where name != "all" {
         waiting.append((host.rawValue, false, depth + 1))

@@ -3,7 +3,7 @@ internal import HelixTemplates
 private import Synchronization
 internal import HelixYAML
 
-/// A secret store for ansible-vault files and inline `!vault` values.
+/// A secret store for ansible-vault files, inline `!vault` values and the credentials of `-e`.
 ///
 /// Planning needs only the variable names of an encrypted file. Inline values are decrypted on lookup.
 package final class VaultedValues: SecretStore {
@@ -20,8 +20,17 @@ package final class VaultedValues: SecretStore {
   private let reader: any SourceReader
   private let fileCache = Mutex<[String: Result<[SecretName: Content], Diagnostic>]>([:])
 
-  /// - Parameter reader: Reads the files, and decrypts them.
-  package init(_ reader: any SourceReader) { self.reader = reader }
+  private let commandLine: [SecretName: Content]
+
+  /// `reader` reads the files, and decrypts them.
+  package init(_ reader: any SourceReader, commandLine credentials: Mapping = Mapping()) {
+    self.reader = reader
+    var contents: [SecretName: Content] = [:]
+    for entry in credentials.entries {
+      Self.collect(entry.value, SecretName.commandLine.entry(entry.key), into: &contents)
+    }
+    commandLine = contents
+  }
 
   /// Returns whether a text starts with the ansible-vault header.
   package static func isEncrypted(_ text: String) -> Bool { text.hasPrefix(headerPrefix) }
@@ -94,6 +103,7 @@ package final class VaultedValues: SecretStore {
 
 extension VaultedValues {
   package func value(of name: SecretName) throws(Diagnostic) -> SecretValue {
+    if case .value(let text) = commandLine[name] { return SecretValue(text) }
     guard let file = name.vaultedFile, let content = try contents(of: file)[name] else {
       throw Diagnostic(
         "the secret \(name.rawValue) no longer exists", reason: "its file changed during this run",

@@ -77,7 +77,7 @@ struct YAMLInventory {
   }
 
   private mutating func readHost(_ entry: Mapping.Entry, of group: String) throws(Diagnostic) {
-    var hosts = try HostRange.expand(Located(entry.key, at: entry.keyLocation))
+    var hosts = try draft.expand(Located(entry.key, at: entry.keyLocation))
     switch entry.value.value {
     case .null: break
     case .mapping(let mapping): hosts.variables = hosts.variables.merging(mapping)

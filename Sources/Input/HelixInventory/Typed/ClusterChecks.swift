@@ -162,16 +162,6 @@ struct ClusterChecks {
           at: place,
           severity: .warning))
     }
-    if servers.count + agents.count > 1,
-      let local = servers.first(where: { hosts[$0]?.connection.address == "localhost" })
-    {
-      warnings.append(
-        Diagnostic(
-          "other nodes cannot join through the server \(local)",
-          reason: "they connect to its inventory address, which is localhost",
-          remedy: "set its ansible_host to an address that they can reach", at: place,
-          severity: .warning))
-    }
     let both = Set(servers).intersection(agents).sorted()
     guard !both.isEmpty, let agentPlace = k3s.texts("agents").first?.location else { return }
     problems.append(

@@ -147,7 +147,7 @@ enum ClusterDocument {
           "secrets", .list(of: .text(example: "bootstrap/github.sops.yaml")),
           "SOPS-encrypted Secret manifests that must be applied before Flux is installed."),
       ]),
-      "The Kubernetes Secret in which to store the age identity, so that Flux can"
+      "The Kubernetes Secret in which to store the key of `secrets.identity`, so that Flux can"
         + " decrypt manifests."),
   ])
 

@@ -82,12 +82,11 @@ struct ConfigChecks {
     checkType(key, entry, flag.type)
     checkValue(key, entry)
     for address in SiteAddresses.invalidAddresses(in: entry) {
-      warnings.append(
+      problems.append(
         Diagnostic(
           "\(key) must be an IP address, but is \"\(address.value)\"",
           reason: "k3s does not resolve names in this setting, and would fail to start",
-          remedy: "use the host's IP address, or remove the key", at: address.location,
-          severity: .warning))
+          remedy: "use the host's IP address, or remove the key", at: address.location))
     }
   }
 
@@ -190,7 +189,11 @@ struct ConfigChecks {
     case .dataDirectory: checkDataDirectory(entry.value)
     case .taints: for one in Self.labelsOrTaints(texts) { checkTaint(one.value, at: one.location) }
     case .labels: for one in Self.labelsOrTaints(texts) { checkLabel(one.value, at: one.location) }
-    case .arguments: for one in texts { checkArgument(one, of: key) }
+    case .arguments:
+      for one in texts { checkArgument(one, of: key) }
+      for (first, second) in zip(texts, texts.dropFirst()) {
+        checkComma(between: first, second, of: key)
+      }
     case nil: break
     }
   }
@@ -359,11 +362,50 @@ struct ConfigChecks {
       )
     }
     // For etcd, k3s removes all leading dashes (pkg/daemons/executor/executor.go).
-    guard text.hasPrefix("-"), key != "etcd-arg" else { return }
+    guard key != "etcd-arg" else { return }
+    guard text.hasPrefix("-") else { return checkFlagName(in: text, of: key, at: node.location) }
     problems.append(
       Diagnostic(
         "argument \"\(written)\" must not start with a dash",
         reason: "k3s adds the leading dashes to each \(key) value",
         remedy: "use \(text.drop { $0 == "-" })", at: node.location))
+  }
+
+  /// Warns about `[a=b,c]`, which YAML reads as two arguments.
+  private mutating func checkComma(between first: YAMLNode, _ second: YAMLNode, of key: String) {
+    guard let text = first.scalarText, text.contains("="),
+      first.location.line == second.location.line,
+      second.location.column == first.location.column + text.count + 1
+    else { return }
+    warnings.append(
+      Diagnostic(
+        "this comma ends an argument of \(key)",
+        reason: "the component gets the text after it as a flag of its own",
+        remedy: "put quotes around the whole argument, or add a space after the comma",
+        at: second.location, severity: .warning))
+  }
+
+  /// Rejects a name that cannot be a flag, such as a field of a config file, or the rest of a value after a comma.
+  private mutating func checkFlagName(
+    in argument: Substring, of key: String, at place: SourceLocation
+  ) {
+    let name: Substring = argument.prefix { $0 != "=" }
+    let resources: [Substring] = ["cpu", "ephemeral-storage", "memory", "pid", "pods"]
+    let isFlag: Bool =
+      name.first?.isLetter == true
+      && name.dropLast(name.hasSuffix("+") ? 1 : 0).allSatisfy {
+        $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-" || $0 == "_")
+      }
+    guard !name.isEmpty, !argument.contains("{{"), !isFlag || resources.contains(name) else {
+      return
+    }
+    problems.append(
+      Diagnostic(
+        "\"\(name.prefix { $0 != " " })\" in \(key) is not a flag",
+        reason:
+          "the component would fail to start; a flag has lower-case letters and dashes, and \"=\" before its value",
+        remedy:
+          "write it like max-pods=200; in a [list], put quotes around an argument that contains a comma",
+        at: place))
   }
 }

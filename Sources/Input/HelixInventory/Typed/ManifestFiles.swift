@@ -111,11 +111,26 @@ extension ManifestFiles {
       if isKustomization(file) { return try buildKustomization(Self.folder(of: file), at: file) }
       if file.hasSuffix(".j2") { reportTemplate(text, file: file, at: place) }
       if let source = try parseEncryptedFile(text, file: file) { return source }
-      return Source(documents: try parse(text, file: file), origin: .plainFile)
+      let documents: [YAMLNode] = try parse(text, file: file)
+      if documents.isEmpty { reportFileWithoutObjects(file, text) }
+      return Source(documents: documents, origin: .plainFile)
     } catch {
       problems += Diagnostics(of: error, at: place).all
     }
     return nil
+  }
+
+  /// A file with only whitespace is what a failed generator leaves; comments or an empty list are usually intended.
+  private mutating func reportFileWithoutObjects(_ file: String, _ text: String) {
+    let isBlank: Bool = text.unicodeScalars.allSatisfy {
+      $0.properties.isWhitespace || $0 == "\u{FEFF}"
+    }
+    let diagnostic = Diagnostic(
+      isBlank ? "the manifest file is empty" : "the manifest file has no objects",
+      reason: "any objects that it had before would be deleted",
+      remedy: "restore its objects, or delete the file", at: SourceLocation(file: file),
+      severity: isBlank ? .error : .warning)
+    if isBlank { problems.append(diagnostic) } else { warnings.append(diagnostic) }
   }
 
   /// Warns that Jinja syntax is not rendered, or reports an error if the unrendered file is not valid YAML.
@@ -193,19 +208,9 @@ extension ManifestFiles {
       return nil
     }
     let objects = try parse(text, file: "kubectl kustomize \(folder)")
-    // Skip CRDs, because Flux's own CRDs mention substitution variables in their descriptions.
-    for object in objects
-    where object.mapping?["kind"]?.text != "CustomResourceDefinition" {
-      let hasData = ["ConfigMap", "Secret"].contains(object.mapping?["kind"]?.text ?? "")
-      for entry in object.mapping?.entries ?? []
-      where !hasData || !SecretDocument.valueFields.contains(entry.key) {
-        guard let open = Self.firstFluxVariable(in: entry.value) else { continue }
-        reportError(
-          "\"\(open.value)\" contains a Flux variable, which helix-infra does not substitute",
-          "only Flux performs post-build variable substitution",
-          "let Flux apply the object, or replace the variable with its value", open.location)
-      }
-    }
+    let variables: [Diagnostic] = objects.flatMap(FluxVariables.problems)
+    problems += variables.filter { $0.severity == .error }
+    warnings += variables.filter { $0.severity != .error }
     var sources = EncryptedManifests()
     if objects.contains(where: EncryptedManifests.containsCiphertext) {
       try sources.add(kustomization: folder, reader: reader)
@@ -221,18 +226,6 @@ extension ManifestFiles {
     try? sources.add(kustomization: directory, reader: reader)
     unbuilt[unbuilt.count - 1].append(
       UnbuiltKustomization(directory: directory, error: error, secrets: sources.secretValueNames))
-  }
-
-  /// Returns the first string that contains a Flux variable (`postBuild.substitute`).
-  private static func firstFluxVariable(in node: YAMLNode) -> Located<String>? {
-    switch node.value {
-    case .text(let text):
-      text.contains(/\$\{[A-Za-z_][A-Za-z0-9_]*[}:=-]/) ? Located(text, at: node.location) : nil
-    case .list(let nodes): nodes.lazy.compactMap(firstFluxVariable).first
-    case .mapping(let mapping):
-      mapping.entries.lazy.compactMap { firstFluxVariable(in: $0.value) }.first
-    default: nil
-    }
   }
 
   /// Returns the items of a Kubernetes list, or the document itself if it is not a list.
@@ -261,8 +254,11 @@ extension ManifestFiles {
     do throws(Diagnostic) {
       if isEncrypted { try secret.requireReadableMetadata() }
       guard let object = self.object(top) else { return nil }
-      // Treat the object as a Secret even if its apiVersion is mistyped, so that its values stay out of the plan.
       let hasValues = SecretDocument.valueFields.contains { top[$0] != nil }
+      if hasValues || object.group.isEmpty && resemblesSecretKind(object.kind) {
+        try refuseMistypedKind(of: object)
+      }
+      // Treat the object as a Secret even if its apiVersion is mistyped, so that its values stay out of the plan.
       if object.isSecret || object.kind == "Secret" && hasValues {
         return try attachingSecret(secret, to: object)
       }
@@ -271,6 +267,19 @@ extension ManifestFiles {
       problems.append(error)
       return nil
     }
+  }
+
+  /// Refuses an object with `data` or `stringData` that is probably meant to be a Secret, whose values a plan would show.
+  private func refuseMistypedKind(of object: ManifestObject) throws(Diagnostic) {
+    guard object.kind != "Secret", object.kind != "ConfigMap" || object.body["stringData"] != nil,
+      object.group.isEmpty || resemblesSecretKind(object.kind)
+    else { return }
+    throw Diagnostic(
+      "an object of kind \"\(object.kind)\" cannot have \(object.body["stringData"] == nil ? "data" : "stringData")",
+      reason:
+        "only a Secret has stringData, a Secret or a ConfigMap has data, and kinds are case-sensitive",
+      remedy: "write kind: Secret for secret values, or kind: ConfigMap with data for others",
+      at: object.body["kind"]?.location ?? object.location)
   }
 
   private mutating func object(_ top: Fields) -> ManifestObject? {

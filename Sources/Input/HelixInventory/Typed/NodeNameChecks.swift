@@ -11,6 +11,16 @@ enum NodeNameChecks {
     for host in nodes {
       let declared = configs[host.name]?["node-name"]
       if let problem = invalidNodeNameError(of: host, declared) { problems.append(problem) }
+      let nodeName: String = declared?.scalarText ?? host.name.rawValue
+      if (64...253).contains(nodeName.utf8.count) {
+        problems.append(
+          Diagnostic(
+            "the node name \"\(nodeName)\" is longer than 63 characters",
+            reason:
+              "the kubelet puts it in the label kubernetes.io/hostname, and could not register the node",
+            remedy: "set a shorter node-name in the host's k3s_config variable",
+            at: declared?.location ?? host.location))
+      }
       var names = [(host.name.rawValue, host.location)]
       if let declared, let name = declared.scalarText { names.append((name, declared.location)) }
       for (name, location) in names {

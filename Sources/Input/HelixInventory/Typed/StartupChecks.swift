@@ -3,7 +3,7 @@ import HelixSpec
 
 /// Reports the problems that `K3sStartup` finds in the declared settings.
 ///
-/// They are warnings, because running clusters may have such settings. A plan refuses the changes that would fail.
+/// Most are warnings, because running clusters may have such settings. A plan refuses the changes that would fail.
 struct StartupChecks {
   /// The merged settings of a node, and the place where each is set.
   private struct NodeConfig {
@@ -31,7 +31,7 @@ struct StartupChecks {
     self.inventory = inventory
   }
 
-  var warnings: [Diagnostic] {
+  var diagnostics: [Diagnostic] {
     let server = config(of: k3s.servers[0])
     var warnings: [Diagnostic] = []
     var addresses: [(host: HostName, address: IPAddress, location: SourceLocation?)] = []
@@ -55,6 +55,7 @@ struct StartupChecks {
 
   private func located(_ problem: SettingProblem, in config: NodeConfig) -> Diagnostic {
     var diagnostic = problem.diagnostic
+    if problem.isInvalid { diagnostic.severity = .error }
     let location = config.locations[problem.key] ?? config.locations[K3sStartup.controllerArguments]
     diagnostic.place = .source(location ?? k3s.version.location)
     return diagnostic

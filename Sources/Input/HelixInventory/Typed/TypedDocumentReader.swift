@@ -98,7 +98,9 @@ struct TypedDocumentReader {
       }
       problems += files.problems
     }
-    if checkingHosts { inventory.warnings += StartupChecks(inventory)?.warnings ?? [] }
+    let startup: [Diagnostic] = checkingHosts ? StartupChecks(inventory)?.diagnostics ?? [] : []
+    problems += startup.filter { $0.severity == .error }
+    inventory.warnings += startup.filter { $0.severity != .error }
   }
 
   /// Returns the `helix_cluster` variable.

@@ -38,7 +38,10 @@ package struct FreeForm {
       guard let sign = word.first(where: { scalars[$0] == "=" }), sign > word.lowerBound else {
         problems.append(
           Diagnostic(
-            "invalid \(noun) \"\(slice(word))\"",
+            // On the command line, the word may be the rest of a password with spaces.
+            source == nil && !entries.isEmpty
+              ? "the word after the value of \(entries[entries.count - 1].key) has no name"
+              : "invalid \(noun) \"\(slice(word))\"",
             reason: "inline \(noun)s must have the form name=value",
             remedy: "use name=value, or \(otherForm)", at: sourceLocation(word)))
         continue
@@ -48,7 +51,8 @@ package struct FreeForm {
           Diagnostic(
             "this backslash is not allowed in inline \(noun)s",
             reason: "Ansible would read it as an escape sequence", remedy: "use \(otherForm)",
-            at: sourceLocation(backslash..<backslash + 1)))
+            at: sourceLocation(backslash..<backslash + 1)
+          ).delegated())
         continue
       }
       let key = word.lowerBound..<sign

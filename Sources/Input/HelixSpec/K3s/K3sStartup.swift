@@ -6,13 +6,16 @@ package struct SettingProblem: Sendable {
   package let diagnostic: Diagnostic
   /// Whether k3s is sure to exit.
   package let isFatal: Bool
+  /// Whether no version of k3s starts with the value, whatever the host and the other settings are.
+  package let isInvalid: Bool
   /// Whether k3s is sure to save no scheduled snapshot, or to upload none, although the settings ask for it.
   package let stopsBackups: Bool
 
   init(
     _ key: String, _ summary: String, reason: String, remedy: Remedy, isFatal: Bool,
-    stopsBackups: Bool = false
+    isInvalid: Bool = false, stopsBackups: Bool = false
   ) {
+    self.isInvalid = isInvalid
     self.stopsBackups = stopsBackups
     self.key = key
     diagnostic = Diagnostic(summary, reason: reason, remedy: remedy, severity: .warning)
@@ -41,7 +44,7 @@ package struct K3sStartup: Sendable {
   /// The problems that do not depend on the host.
   package var problems: [SettingProblem] {
     let byFlag = ownFlags.map { invalidValue(of: $0) ?? missingPrerequisite(of: $0) }
-    return (byFlag + [runtimeProblem]).compactMap(\.self) + backupProblems
+    return (byFlag + [runtimeProblem, nodeFamilyProblem]).compactMap(\.self) + backupProblems
       + (servers == nil ? podProblems + serviceProblems : [])
   }
 
@@ -88,7 +91,7 @@ extension K3sStartup {
     }
     return SettingProblem(
       flag.name, "invalid value \"\(value)\" for \"\(flag.name)\"",
-      reason: "k3s would fail to start", remedy: remedy, isFatal: true)
+      reason: "k3s would fail to start", remedy: remedy, isFatal: true, isInvalid: true)
   }
 
   /// Accepts `PORT`, `LOW-HIGH` and `LOW+SIZE` (apimachinery pkg/util/net/port_range.go).
@@ -145,7 +148,7 @@ extension K3sStartup {
       return SettingProblem(
         "default-runtime", "invalid value \"runc\" for \"default-runtime\"",
         reason: "k3s accepts only the additional runtimes that it detects, and would fail to start",
-        remedy: "remove it; runc is the default", isFatal: true)
+        remedy: "remove it; runc is the default", isFatal: true, isInvalid: true)
     }
     guard isSet("embedded-registry") else { return nil }
     return SettingProblem(
@@ -177,6 +180,23 @@ extension K3sStartup {
   /// The addresses in `node-ip` that identify the node; 0.0.0.0 and :: only select an IP family.
   package var nodeAddresses: [IPAddress] {
     startsVPN ? [] : items("node-ip").compactMap { IPAddress($0) }.filter { $0.bytes.max() != 0 }
+  }
+
+  /// The IP families of `cluster-cidr`; k3s exits unless the node has an address of each (pkg/agent/run.go).
+  package var podFamilies: [IPFamily] {
+    startsVPN ? [] : items("cluster-cidr").compactMap { CIDR($0)?.base.family }.uniqued()
+  }
+
+  private var nodeFamilyProblem: SettingProblem? {
+    let declared: [IPFamily?] = items("node-ip").map { IPAddress($0)?.family }
+    guard !declared.isEmpty, !declared.contains(nil), !values("node-ip").contains(nil),
+      let missing = podFamilies.first(where: { !declared.contains($0) })
+    else { return nil }
+    return SettingProblem(
+      "node-ip",
+      "node-ip has no \(missing.rawValue) address, but cluster-cidr has an \(missing.rawValue) network",
+      reason: "k3s would fail to start", remedy: "list one address of each IP family in node-ip",
+      isFatal: true)
   }
 
   package static func sharedAddressError(of hosts: [HostName]) -> Diagnostic {

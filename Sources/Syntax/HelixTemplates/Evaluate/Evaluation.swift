@@ -133,7 +133,11 @@ struct Evaluation {
     }
     let use = Filter.Invocation(value: input, arguments: arguments, location: source.origin.start)
     return .value(
-      try withLocation(call.span) { () throws(TemplateError) in try call.filter.applied(use) })
+      try withLocation(call.span) { () throws(TemplateError) in
+        let result: Value = try call.filter.applied(use)
+        try TemplateLimit.check(result)
+        return result
+      })
   }
 
   private func applyDefaultFilter(

@@ -7,9 +7,11 @@ enum TemplateLimit {
   private static let maxBytes = 16 << 20
   private static let maxElements = 1_000_000
 
-  /// Returns a part's size in bytes, using a fixed estimate for a secret reference.
+  /// Returns a part's size in bytes, or an estimate for a secret, which each encoding makes longer.
   static func size(of part: TemplateText.Part) -> Int {
-    if case .literal(let text) = part { text.utf8.count } else { 64 }
+    if case .literal(let text) = part { return text.utf8.count }
+    guard case .secret(let name) = part else { return 64 }
+    return 64 << min(30, name.rawValue.utf8.count { $0 == UInt8(ascii: "|") })
   }
 
   static func check(size: Int) throws(TemplateError) {

@@ -178,7 +178,7 @@ struct LiveCommandTests {
     for seconds in [1, 5, 30] where received.withLock({ $0.isEmpty }) {
       var command = Command(
         "echo started >&2; sleep 600", become: .never, effect: .query, timeout: .seconds(seconds))
-      command.onTimeout = { errors in received.withLock { $0 = errors } }
+      command.onTimeout = { output in received.withLock { $0 = output.errors } }
       _ = try? await shell.run(command)
     }
     let errors = received.withLock { $0 }

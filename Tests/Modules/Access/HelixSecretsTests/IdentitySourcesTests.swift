@@ -80,8 +80,8 @@ struct IdentitySourcesTests {
       source: "cluster.yaml", identities: [], problem: nil, isFromEnvironment: false,
       isConfigured: true)
     let found = [configured] + sources(["SOPS_AGE_KEY": identityText(pair)]).findings()
-    let cluster = ClusterAgeIdentities(found, named: [pair.recipient])
-    #expect(cluster.source == nil)
+    let cluster = ClusterAgeIdentities(found)
+    #expect(cluster.identities.isEmpty)
     #expect(throws: Diagnostic.self) { try cluster.text() }
   }
 

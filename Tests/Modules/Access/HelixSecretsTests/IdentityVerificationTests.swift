@@ -72,11 +72,11 @@ struct IdentityVerificationTests {
   }
 
   @Test(
-    "requires the cluster's key in at least one SOPS creation rule and one encrypted file")
+    "requires the cluster's key in a SOPS creation rule, which needs no file yet")
   func noMatchingRuleOrFile() throws {
     try encrypt("a.yaml", for: unrelatedKey)
     #expect(try verifyIdentities(["a.yaml"], rules: [("^a", unrelatedKey)]).problems.count == 1)
-    #expect(try verifyIdentities([], rules: [("^a", clusterKey)]).problems.count == 1)
+    #expect(try verifyIdentities([], rules: [("^a", clusterKey)]).problems.isEmpty)
   }
 
   @Test("identity verification fails if an encrypted file is corrupt")

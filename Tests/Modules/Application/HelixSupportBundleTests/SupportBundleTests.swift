@@ -68,7 +68,7 @@ struct SupportBundleTests {
       ran.output
         == "Wrote b.tar.gz. Missing: master-1, worker-1, events.txt; see missing.txt in the archive.\n"
     )
-    #expect(root.files(below: ".").filter { !before.contains($0) } == ["b.tar.gz"])
+    #expect(root.files(below: ".").filter { !before.contains($0) } == [".gitignore", "b.tar.gz"])
     #expect(try root.mode(of: "b.tar.gz") == 0o600)
     let files = try unpack("b.tar.gz")
     #expect(

@@ -159,6 +159,19 @@ struct RequestedRestartTests {
     #expect(try host.ask(RestartRequest.recordFact) == nil)
   }
 
+  @Test("does not reboot the machine on which helix-infra runs")
+  func ownMachine() throws {
+    let machine = try K3sScenario.profile("agent", "k3s-machine")
+      .replacing(
+        /boot-id .*/,
+        with: "boot-id " + (try K3sScenario.profile("every", "local-boot-id").trimmingWhitespace))
+    let planned = try plan("reboot worker-1", answers: ["worker-1/k3s-machine": machine])
+    #expect(planned.graph.steps.isEmpty)
+    #expect(
+      planned.deferredScopes.first?.reason
+        == "cannot reboot worker-1, on which helix-infra is running")
+  }
+
   @Test("does not reboot a node on which k3s may not start")
   func unsafeReboot() throws {
     let state = try K3sScenario.profile("agent", "k3s-state")

@@ -264,7 +264,9 @@ struct FileComparisonTests {
     let reader = PlaybookReader(
       inventory: inventory, catalogue: Catalogue.core.specs, sources: DiskSourceReader())
     let request = PlanRequest(inventory: "inventory", playbooks: [path])
-    return try PlayCompiler(request, .core, inventory).compile(reader.read([path]).plays)
+    return try PlayCompiler(
+      request, ExtraVariables([], reader: DiskSourceReader()), .core, inventory
+    ).compile(reader.read([path]).plays)
   }
 
   private func isDelegated(_ plays: [PlayCall]) -> Bool {

@@ -11,13 +11,12 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("the age Secret without secrets.identity", RealAPI.required)
+@Suite("the age Secret", RealAPI.required)
 struct AgeSecretTests {
   private let api: RealAPI
   private let project: ScratchFolder
   private let alice: AgeKeyPair
   private let bob: AgeKeyPair
-  private let unrelatedKeyPair: AgeKeyPair
 
   init() throws {
     var random = SystemRandomNumberGenerator()
@@ -25,60 +24,21 @@ struct AgeSecretTests {
     project = try ScratchFolder()
     alice = try AgeKeyPair(.x25519, using: &random)
     bob = try AgeKeyPair(.x25519, using: &random)
-    unrelatedKeyPair = try AgeKeyPair(.x25519, using: &random)
     try encrypt("a.yaml", for: [alice, bob])
   }
 
-  @Test("installs only the project's age keys, and keeps them when another user runs apply")
-  func twoOperators() throws {
-    let created = try apply(.keep, as: [unrelatedKeyPair, alice])
-    #expect(
-      created.contains("a project key is safer") && !created.contains(unrelatedKeyPair.recipient))
-    #expect(try apply(.keep, as: [bob]) == "unchanged")
-    #expect(try apply(.keep, as: []) == "unchanged")
-    #expect(try installedKeys() == [privateKeyText(alice)])
-  }
-
-  @Test("leaves the Secret unchanged if the secrets.identity file is missing")
-  func absentProjectKey() throws {
-    let (absent, refusal) = (
-      project.file("absent.key"), "the project's age key is not on this machine"
-    )
-    #expect(try apply(.keep, as: [bob], projectKey: absent) == refusal)
-    try installKeys("# public key: \(alice.recipient)\n\(privateKeyText(alice))\n")
-    #expect(try apply(.keep, as: [bob], projectKey: absent) == "unchanged")
-    #expect(try apply(.replace, as: [bob], projectKey: absent) == refusal)
-  }
-
   @Test(
-    "an unused age key triggers a warning during apply and is removed during bootstrap"
-  )
-  func unrelatedKey() throws {
-    try installKeys(
-      [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(privateKeyText($0))\n" }
-        .joined())
-    let kept = try apply(.keep, as: [bob])
-    #expect(kept.hasPrefix("unchanged") && kept.hasSuffix("project: \(unrelatedKeyPair.recipient)"))
-    try encrypt("b.yaml", for: [bob])
-    let replaced = try apply(.replace, as: [alice, unrelatedKeyPair])
-    #expect(replaced.contains("removed key \(unrelatedKeyPair.recipient)"))
-    #expect(try installedKeys() == [privateKeyText(alice)])
-    #expect(try apply(.keep, as: [bob]).contains("cannot decrypt"))
-  }
-
-  @Test("adds the user's age key if none of the installed keys can decrypt a project file")
-  func addsKeyToUnrelatedSecret() throws {
-    try installKeys(privateKeyText(unrelatedKeyPair))
-    #expect(try apply(.keep, as: [bob]).contains("may be unrelated"))
-    #expect(
-      try apply(.keep, as: [alice, unrelatedKeyPair]).contains("added key \(alice.recipient)"))
-    #expect(try installedKeys() == [privateKeyText(unrelatedKeyPair), privateKeyText(alice)])
-  }
-
-  @Test("keeps the existing Secret if the cluster was not running during the plan")
-  func startingCluster() throws {
+    "without the project's key, uploads nothing and keeps an existing Secret",
+    arguments: [false, true])
+  func withoutProjectKey(isConfigured: Bool) throws {
+    let file = isConfigured ? project.file("absent.key") : nil
+    let refusal =
+      isConfigured
+      ? "the project's age key is not on this machine" : "the cluster has no age key of its own"
+    #expect(try apply(.keep, personal: [bob], projectKey: file) == refusal)
     try installKeys(privateKeyText(alice))
-    #expect(try apply(.keep, as: [bob], profile: "fresh").hasPrefix("changed"))
+    #expect(try apply(.keep, personal: [bob], projectKey: file) == "unchanged")
+    #expect(try apply(.refuse, personal: [bob], projectKey: file) == refusal)
     #expect(try installedKeys() == [privateKeyText(alice)])
   }
 
@@ -86,10 +46,10 @@ struct AgeSecretTests {
   func rotation() throws {
     try encrypt("b.yaml", for: [alice])
     try installKeys(privateKeyText(alice))
-    #expect(try apply(.replace, as: [alice, bob]).contains("added key \(bob.recipient)"))
-    #expect(try apply(.replace, as: [bob]).contains("would lose an age identity"))
+    #expect(try apply(projectKeys: [alice, bob]).hasPrefix("changed"))
+    #expect(try apply(projectKeys: [bob]).contains("would lose an age identity"))
     for name in ["a.yaml", "b.yaml"] { try encrypt(name, for: [bob]) }
-    #expect(try apply(.replace, as: [bob]).contains("removed key \(alice.recipient)"))
+    #expect(try apply(projectKeys: [bob]).hasPrefix("changed"))
     #expect(try installedKeys() == [privateKeyText(bob)])
   }
 
@@ -103,10 +63,10 @@ struct AgeSecretTests {
     let hybrid = try AgeKeyPair(.hybrid, using: &random)
     try encrypt("b.yaml", for: [hybrid])
     try api.kubectl("create deployment kustomize-controller --image fluxcd/manager:v1.8.5")
-    #expect(try apply(.replace, as: [alice]).hasPrefix("changed"))
-    #expect(try apply(.replace, as: [alice, hybrid]).contains("would stop Flux from decrypting"))
+    #expect(try apply(projectKeys: [alice]).hasPrefix("changed"))
+    #expect(try apply(projectKeys: [alice, hybrid]).contains("would stop Flux from decrypting"))
     try api.kubectl("set image deployment/kustomize-controller manager=fluxcd/manager:v1.9.0")
-    #expect(try apply(.replace, as: [alice, hybrid]).hasPrefix("changed"))
+    #expect(try apply(projectKeys: [alice, hybrid]).hasPrefix("changed"))
   }
 
   @Test(
@@ -153,10 +113,14 @@ struct AgeSecretTests {
     }
   }
 
-  /// Plans and applies the Secret with identities in `SOPS_AGE_KEY`, and describes the outcome.
+  private func apply(projectKeys pairs: [AgeKeyPair]) throws -> String {
+    let file = try project.write(pairs.map(privateKeyText).joined(separator: "\n"), to: ".age.key")
+    return try apply(.keep, personal: [], projectKey: file)
+  }
+
+  /// Plans and applies the Secret with personal identities in `SOPS_AGE_KEY`, and describes the outcome.
   private func apply(
-    _ policy: ClusterAgeSecret.Policy, as pairs: [AgeKeyPair], profile: String = "server",
-    projectKey: String? = nil
+    _ policy: ClusterAgeSecret.Policy, personal pairs: [AgeKeyPair], projectKey: String?
   ) throws -> String {
     let sources = IdentitySources(
       environment: ["SOPS_AGE_KEY": pairs.map(privateKeyText).joined(separator: "\n")],
@@ -166,10 +130,9 @@ struct AgeSecretTests {
       of: project.files(below: ".").map { project.file($0) }, config: nil, workingFolder: "/",
       isRepository: false)
     let store = Store(
-      identities: ClusterAgeIdentities(
-        sources.findings(), named: Set(scan.filesByAgeRecipient(nil).keys)))
+      identities: ClusterAgeIdentities(sources.findings()))
     let fingerprints = KeyedFingerprinter(key: SecretValue("key"), secrets: store)
-    let cluster = try K3sCaseCluster("server master-1 \(profile)")
+    let cluster = try K3sCaseCluster("server master-1 server")
     let spec = try #require(cluster.inventory.cluster)
     let secret = ClusterAgeSecret(
       api: ClusterAPI(

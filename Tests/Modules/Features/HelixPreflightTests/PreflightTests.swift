@@ -76,13 +76,25 @@ struct PreflightTests {
       ("server-config flannel-backend none", " at=master.example", "no-default-route IPv4", false),
       ("server-config flannel-backend host-gw", "", "no-default-route IPv4", true),
       ("server-config flannel-backend vxlan", "", "no-default-route IPv6", false),
-      ("server-config cluster-cidr fd00:42::/56", "", "no-default-route IPv4", false),
-      ("server-config cluster-cidr fd00:42::/56", "", "no-default-route IPv6", true),
+      ("server-config cluster-cidr fd00:42::/56", " also=fd00::11", "no-default-route IPv4", false),
+      ("server-config cluster-cidr fd00:42::/56", " also=fd00::11", "no-default-route IPv6", true),
     ])
   func defaultRoute(setting: String, address: String, routes: String, isRefused: Bool) throws {
     var scenario = try K3sScenario(setting, "server master-1 fresh\(address)")
     try scenario.setMachine(of: "master-1", adding: routes)
     #expect(try scenario.plan().preflight.count == (isRefused ? 1 : 0))
+  }
+
+  @Test(
+    "a pending cmdline.txt of an A/B boot is edited first",
+    arguments: [("rootwait", "new"), ("cgroup_enable=memory", "current")])
+  func pendingCommandLine(content: String, folder: String) throws {
+    let host = try ShellHost()
+    try host.write("rootwait", to: "boot/firmware/current/cmdline.txt")
+    try host.write(content, to: "boot/firmware/new/cmdline.txt")
+    #expect(
+      try host.ask(MachineFacts.fact).kernelCommandLineFile?.hasSuffix("/\(folder)/cmdline.txt")
+        == true)
   }
 
   @Test("gathers a machine's routes, mount options and cmdline.txt", arguments: [true, false])

@@ -199,7 +199,7 @@ struct EncryptedVariablesTests {
       "host_vars/w1.sops.yaml": Self.encryptedFile("a: SECRET\nb:\n  - SECRET")
     ]
     )
-    let text = InventoryListing.list(inventory)
+    let text = try InventoryListing.list(inventory)
     #expect(text.contains(#""a": "‹secret inventory/host_vars/w1.sops.yaml[\"a\"]›""#))
     #expect(text.contains(#""‹secret inventory/host_vars/w1.sops.yaml[\"b\"][0]›""#))
     #expect(!text.contains(Self.canary))

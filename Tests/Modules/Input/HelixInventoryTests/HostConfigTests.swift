@@ -94,12 +94,15 @@ struct HostConfigTests {
     #expect(inventory.warnings == [])
   }
 
-  @Test("warns about a node-ip that is a DNS name")
-  func nodeIPName() throws {
-    let inventory = try read(
-      "k3s_config: { node-ip: '{{ ansible_host }}' }", hosts: "s1: { ansible_host: a.example.org }")
-    let found: [String] = inventory.warnings.map(\.summary)
-    #expect(found == ["node-ip must be an IP address, but is \"a.example.org\""])
+  @Test("rejects a node-ip that is a DNS name")
+  func nodeIPName() {
+    let error = #expect(throws: Diagnostics.self) {
+      try read(
+        "k3s_config: { node-ip: '{{ ansible_host }}' }",
+        hosts: "s1: { ansible_host: a.example.org }")
+    }
+    #expect(
+      error?.all.map(\.summary) == ["node-ip must be an IP address, but is \"a.example.org\""])
   }
 
   @Test("rejects an Ansible fact in k3s_config")

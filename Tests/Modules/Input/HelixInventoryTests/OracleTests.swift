@@ -108,7 +108,7 @@ struct OracleTests {
   func listings(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     let file = try hostsFile(of: folder)
-    expectSame(InventoryListing.list(inventory), try Oracle.query(["--list"], about: file))
+    try expectSame(InventoryListing.list(inventory), Oracle.query(["--list"], about: file))
     try expectSame(InventoryListing.graph(inventory), Oracle.query(["--graph"], about: file))
   }
 

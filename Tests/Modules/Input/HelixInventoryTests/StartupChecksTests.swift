@@ -44,24 +44,34 @@ struct StartupChecksTests {
       ("etcd-s3: false, etcd-s3-access-key: { secret: key }", "has no effect without etcd-s3"),
       ("etcd-s3: true", "has no bucket"),
       ("etcd-s3: true, etcd-s3-config-secret: s, etcd-s3-folder: f", "effect with etcd-s3-folder"),
-      ("etcd-s3: true, etcd-s3-bucket: b, etcd-s3-timeout: 300", "invalid value \"300\""),
       ("etcd-disable-snapshots: true, etcd-snapshot-schedule-cron: '@daily'", "has no effect with"),
       ("secrets-encryption-provider: secretbox", "without secrets-encryption: true"),
-      ("secrets-encryption: true, secrets-encryption-provider: aesgcm", "invalid value"),
       ("flannel-backend: none, flannel-ipv6-masq: true", "with flannel-backend: none"),
       ("disable: 'traefik,servicelb', servicelb-namespace: lb", "while servicelb is disabled"),
       ("disable-helm-controller: true, helm-job-image: helm", "with disable-helm-controller"),
       ("docker: true, snapshotter: native", "has no effect with docker"),
       ("docker: true, embedded-registry: true", "cannot be used with embedded-registry"),
-      ("default-runtime: runc", "invalid value"), ("egress-selector-mode: none", "invalid value"),
-      ("service-node-port-range: '80:443'", "invalid value"),
-      ("service-node-port-range: 443-80", "invalid value"),
+
       ("node-ip: 192.0.2.21", "s1, a1 would have the same node-ip"),
     ])
   func warns(settings: String, summary: String) throws {
     let warnings = try warnings(settings)
     #expect(warnings.count == 1 && warnings[0].summary.contains(summary), "\(warnings)")
     #expect(warnings.first?.location?.line == 7)
+  }
+
+  @Test(
+    "rejects a value with which k3s cannot start",
+    arguments: [
+      "etcd-s3: true, etcd-s3-bucket: b, etcd-s3-timeout: 300",
+      "secrets-encryption: true, secrets-encryption-provider: aesgcm",
+      "default-runtime: runc", "egress-selector-mode: none", "service-node-port-range: '80:443'",
+      "service-node-port-range: 443-80",
+    ])
+  func rejects(settings: String) {
+    let errors = #expect(throws: Diagnostics.self) { try warnings(settings) }?.all ?? []
+    #expect(errors.count == 1 && errors[0].summary.contains("invalid value"), "\(errors)")
+    #expect(errors.first?.location?.line == 7)
   }
 
   @Test(

@@ -93,7 +93,7 @@ struct VaultedValuesTests {
     }
     #expect(try value("d", of: "w1", in: inventory) == "three\n")
     #expect(
-      InventoryListing.list(inventory).contains(
+      try InventoryListing.list(inventory).contains(
         "‹secret ansible-vault inventory/host_vars/w1.yml:1:4›"))
   }
 

@@ -59,6 +59,7 @@ import HelixSpec
 ///
 /// - `server`, `agent`: the host name and profile. A profile is a directory in k3s-hosts, or `silent` (unreachable).
 ///   `at=ADDRESS` overrides the inventory address, `also=ADDRESS` adds an address, and `as=NAME` sets the node name.
+///   `alias=ADDRESS` is what the SSH configuration makes of the inventory address.
 /// - `runs`: the installed version, if it differs from the declared version.
 /// - `pool`: the name, minimum and maximum size. The case then plans `helix.infra.linode_pool`.
 /// - `machine`: the ID, name and age in seconds, then `old` for an earlier template or `other` for another cluster.
@@ -76,6 +77,7 @@ struct K3sCaseCluster: Sendable {
     var inventoryAddress: String
     var otherAddresses: [String]
     var nodeName: String
+    var aliasTarget: String?
   }
 
   var version = "v1.29.1+k3s2"
@@ -242,7 +244,7 @@ struct K3sCaseCluster: Sendable {
       CaseHost(
         name: HostName(words[0]), isServer: isServer, profile: words[1], address: address,
         inventoryAddress: values("at=").first ?? address, otherAddresses: values("also="),
-        nodeName: values("as=").first ?? words[0]))
+        nodeName: values("as=").first ?? words[0], aliasTarget: values("alias=").first))
   }
 
   private func parseFile(_ words: [String]) -> K3sFile {
@@ -310,8 +312,10 @@ struct K3sCaseCluster: Sendable {
   var inventory: Inventory {
     let variables = Mapping(site.map { [entry("helix_place", $0)] } ?? [])
     let hosts = hosts.map { host in
-      Host(
-        name: host.name, connection: Connection(address: host.inventoryAddress), groups: [],
+      var connection = Connection(address: host.inventoryAddress)
+      connection.aliasTarget = host.aliasTarget
+      return Host(
+        name: host.name, connection: connection, groups: [],
         variables: variables, location: placeholderLocation)
     }
     let linode = LinodeSpec(

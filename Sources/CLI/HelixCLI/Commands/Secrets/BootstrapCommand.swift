@@ -14,10 +14,7 @@ struct BootstrapCommand: AsyncParsableCommand {
       Nothing is created unless the public keys of the identities appear in the rules and in \
       every file that they must decrypt, and a test decryption of one file per rule succeeds.
 
-      Without secrets.identity, the Secret gets only those of your identities that a rule or an \
-      encrypted file names. They replace its current ones, and the plan lists each key that is \
-      added or removed.
-
+      The identities are those in the file of secrets.identity; a personal key is never uploaded.
       Examples:
         helix-infra secrets bootstrap
       """)

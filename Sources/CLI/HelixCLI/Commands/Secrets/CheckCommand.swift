@@ -1,3 +1,4 @@
+import HelixModel
 import ArgumentParser
 import HelixApp
 import HelixSecrets
@@ -11,8 +12,8 @@ struct CheckCommand: AsyncParsableCommand {
       although a rule in .sops.yaml requires encryption, if a file's recipients or encrypted \
       values do not match its rule, if values were added to an encrypted file without SOPS, or \
       if a SOPS file or an entry of secrets.files has no encrypted value. \
-      Also fails if git would commit a plaintext secret, a plaintext Secret in the cluster's \
-      manifests, an age identity or the fingerprint key.
+      Reports a rule that can never apply, and accepts samples and templates with only placeholders. Also fails if git would commit a plaintext secret, a plaintext Secret in the cluster's \
+      manifests, an age identity, the fingerprint key, a kubeconfig with a key, a snapshot or a saved plan.
 
       List false positives, such as test keys, in .gitleaksignore: PATH:age-secret-key:LINE for \
       an age identity, and PATH:sops:LINE for any other finding.
@@ -34,14 +35,17 @@ struct CheckCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let search = try context.config()
-      console.report(search.warnings)
+      let ruleProblems: [Diagnostic] = search.config?.unreachableRuleProblems ?? []
+      console.report(search.warnings + ruleProblems.filter { $0.severity != .error })
       for path in files { _ = try AtomicFile.readArgument(path) }
       let scan = context.scan(files, config: search.config, secretsFolder: plain.secrets)
       let ignored = ".gitleaksignore"
-      let findings = RepositoryCheck.findings(
-        scan,
-        ignored: try AtomicFile.exists(ignored)
-          ? String(decoding: AtomicFile(reading: ignored).bytes, as: UTF8.self) : "")
+      let findings =
+        ruleProblems.filter { $0.severity == .error }
+        + RepositoryCheck.findings(
+          scan,
+          ignored: try AtomicFile.exists(ignored)
+            ? String(decoding: AtomicFile(reading: ignored).bytes, as: UTF8.self) : "")
       console.report(findings)
       console.writeOutput(
         "\(scan.count) files, \(scan.encryptedFiles.count) encrypted: "

@@ -45,7 +45,9 @@ struct DoctorCommand: AsyncParsableCommand {
         config: search.config,
         scan: scan, cluster: cluster)
       console.writeOutput(DoctorText(explainedPaths: files).render(reading))
-      let problems = search.warnings + reading.problems() + queryWarnings
+      let problems =
+        search.warnings + (search.config?.unreachableRuleProblems ?? []) + reading.problems()
+        + queryWarnings
       console.report(problems)
       guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed) }
     }

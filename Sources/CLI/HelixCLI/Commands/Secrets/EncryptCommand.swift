@@ -1,3 +1,4 @@
+import HelixSystem
 import ArgumentParser
 import HelixApp
 import HelixModel

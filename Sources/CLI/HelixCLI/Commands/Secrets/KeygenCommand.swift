@@ -13,9 +13,9 @@ struct KeygenCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "keygen", abstract: "Generate an age identity and print its public key.",
     discussion: """
-      Writes a key file in the format of age-keygen, readable only by you (mode 600). Never \
-      overwrites a file, and creates missing directories. Prints the public key to stdout. To give \
-      the key access to a project, see secrets updatekeys.
+      Writes a key file in the format of age-keygen, which only you can read and Git ignores. \
+      Never overwrites a file, and creates missing directories. Prints the public key to stdout. To \
+      give the key access to a project, see secrets updatekeys.
 
       Examples:
         helix-infra secrets keygen
@@ -48,12 +48,8 @@ struct KeygenCommand: AsyncParsableCommand {
       var random = SystemRandomNumberGenerator()
       let pair = try AgeKeyPair(pq ? .hybrid : .x25519, using: &random)
       let created = Date().ISO8601Format()
-      try createParent(of: path)
-      try NewFile.write(pair.keyFile(created: created).reveal(), to: path)
+      try OwnerOnlyFile.write(pair.keyFile(created: created).reveal(), to: path, existing: .refuse)
       console.note("wrote \(path)\n")
-      if GitWorkingTree().wouldCommit(path) {
-        console.report([keyNotIgnoredWarning(path)])
-      }
       console.writeOutput(pair.recipient + "\n")
       guard hasSOPSRules else { return }
       // If the key was written to the project's key path, advise replacing it with a personal key. A project with SOPS
@@ -79,31 +75,8 @@ struct KeygenCommand: AsyncParsableCommand {
     return search?.config?.rules?.isEmpty == false
   }
 
-  private func createParent(of path: String) throws(Diagnostic) {
-    let directory = path.parentPath
-    guard !directory.isEmpty else { return }
-    do {
-      // Make git ignore a newly created default key directory, because the home directory may be a git repository.
-      if try LocalFile.createDirectory(directory), path == IdentitySources.defaultKeyFile {
-        try LocalFile.ignoreInGit(directory)
-      }
-    } catch {
-      throw Diagnostic(
-        "cannot create the directory \(directory)", reason: error.reason,
-        remedy: "specify a path in a writable directory")
-    }
-  }
-
   private func configuredIdentity() throws -> String? {
     try InventoryReader.secrets(
       folder: InventorySelection(inventory).source, reader: DiskSourceReader())?.identity?.value
-  }
-
-  private func keyNotIgnoredWarning(_ path: String) -> Diagnostic {
-    Diagnostic(
-      "git would commit \(path)",
-      reason:
-        "anyone with a clone of the repository could use this private key to decrypt your secrets",
-      remedy: "\(.shell("echo \(shellQuoted(path)) >> .gitignore"))", severity: .warning)
   }
 }

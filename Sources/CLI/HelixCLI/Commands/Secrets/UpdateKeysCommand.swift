@@ -9,9 +9,8 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "updatekeys", abstract: "Update the recipients of files to match .sops.yaml.",
     discussion: """
-      Changes only the recipients and keeps the data key, so removed recipients can still decrypt \
-      both old and future values. To replace the data key, use secrets rotate.
-
+      If a recipient is removed, also rotates the data key, and lists the values that you must \
+      replace because that recipient could read them.
       With --add-age, gives another operator your access: adds their public key to every rule in \
       .sops.yaml and every encrypted file under the current directory that has one of your age keys.
 
@@ -116,8 +115,15 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   ) throws -> Update? {
     let document = try context.decryptor.open(file)
     let change = document.encrypted.keyChange(to: groups, threshold: threshold)
-    console.writeOutput(KeyChangeText.render(change, of: file.path))
     var random = SystemRandomNumberGenerator()
+    // A removed recipient knows the data key, and so do the holders of former shares.
+    guard change.removed.isEmpty, !change.isRegrouped || addAge != nil else {
+      let rotation = try document.rotated(
+        to: groups, threshold: threshold, tools: context.tools, random: &random)
+      console.writeOutput(RotationText(isDone: false).render([(file.path, rotation)]))
+      return (file, rotation.bytes)
+    }
+    console.writeOutput(KeyChangeText.render(change, of: file.path))
     return try document.updatingKeys(
       to: groups, threshold: threshold, tools: context.tools, random: &random
     ).map { (file, $0) }

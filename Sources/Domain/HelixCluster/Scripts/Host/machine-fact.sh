@@ -30,7 +30,10 @@ END {
   if (!ipv6) print "no-default-route IPv6"
   if (ipv4 || ipv6) print "default-interface", (ipv4 ? ipv4 : ipv6) }'
 # The firmware of a Raspberry Pi reads the kernel command line from one of these files.
-for helix_file in /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt; do
+# With Ubuntu's A/B boot, a kernel update fills new/, which replaces current/ at the next boot.
+helix_file=/boot/firmware/new/cmdline.txt
+! grep -qs cgroup_enable=memory "$helix_file" || helix_file=''
+for helix_file in "$helix_file" /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt; do
   [ ! -f "$helix_file" ] || { echo "cmdline-file $helix_file"; break; }
 done
 helix_selinux_state

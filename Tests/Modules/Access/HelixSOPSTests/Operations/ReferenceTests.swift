@@ -78,7 +78,7 @@ struct ReferenceTests {
               # before the second
               - deep_unencrypted: 7
                 other: "0x10"
-      when: 2001-01-02
+      when: 2001-01-02T03:04:05Z
       ---
       second: document
 

@@ -38,8 +38,10 @@ struct SOPSProgramTests {
       let theirs = try sops("encrypt", "--age", key.recipient, path)
       let ours = Result { try key.encrypt(text, .yaml) }
       guard theirs.status == 0, case .success(let encrypted) = ours else {
+        // sops accepts a value that it then changes.
         #expect(
-          theirs.status != 0 && (try? ours.get()) == nil,
+          theirs.status != 0 && (try? ours.get()) == nil
+            || "\(ours)".contains("encryption would change the value"),
           "only one implementation rejects the file:\n\(text)\n\(theirs.errors)\n\(ours)")
         continue
       }

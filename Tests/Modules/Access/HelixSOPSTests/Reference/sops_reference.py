@@ -117,6 +117,8 @@ def scalar(node):
         return float(text)
     if re.fullmatch(r"\d{4}-\d\d-\d\d", text):
         return datetime.datetime.fromisoformat(text + "T00:00:00+00:00")
+    if re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", text):
+        return datetime.datetime.fromisoformat(text)
     return text
 
 

@@ -47,6 +47,37 @@ struct SavedPlanTests {
     #expect(savedPlan(try plan(writing: "hello")).differingChanges(now: now) == [])
   }
 
+  @Test("a saved step with another rollback, quorum cost or dependency is stale", arguments: 0..<3)
+  func unverifiedFields(field: Int) throws {
+    let first = Step(StepID(Self.address, "first"), title: "", host: "master-1", instructions: [])
+    let now = try plan(writing: "hello", follows: [first.id], alongside: [first])
+    var (edited, steps) = (now, now.graph.steps)
+    switch field {
+    case 0: steps[1].undo = [.run(script: "id")]
+    case 1: steps[1].quorumCost = .voter("master-1")
+    default: steps[1].follows = []
+    }
+    edited.graph = try StepGraph(steps)
+    #expect(savedPlan(edited).differingChanges(now: now) == [Self.address])
+  }
+
+  @Test("a stale plan names the field of an object that has changed")
+  func changedField() throws {
+    func plan(replicas: String, digest: String) -> Plan {
+      var change = Change(
+        address: Self.address, action: .update,
+        fields: [FieldChange("spec.replicas", before: replicas, after: "3")], reason: "")
+      change.usedFacts = [UsedFact(host: "master-1", fact: "object", summary: digest)]
+      return Plan(changes: [change], graph: .empty)
+    }
+    let changed = savedPlan(plan(replicas: "1", digest: "1983d50d26d90648"))
+      .changedFacts(now: plan(replicas: "2", digest: "83769a70c8aeb5be"))
+    #expect(
+      changed.map(\.diagnostic.summary) == [
+        #"saved plan is stale: spec.replicas changed from "1" to "2""#
+      ])
+  }
+
   @Test("a saved plan approves only the losses that it showed")
   func newLoss() throws {
     let safe = try plan(writing: "hello")

@@ -58,7 +58,7 @@ struct KustomizeTests {
     let unresolved = try helix("validate", "site.yaml")
     #expect(unresolved.status == 64, "\(unresolved.all)")
     #expect(
-      unresolved.errors.contains("error: \"${NAME}\" contains a Flux variable"), "\(unresolved.all)"
+      unresolved.errors.contains("error: ${NAME} is a Flux variable"), "\(unresolved.all)"
     )
     try folder.write("", to: "platform/shop/web.yaml")
     try folder.write("resources: [gone.yaml]\n", to: "platform/shop/kustomization.yaml")

@@ -2,61 +2,15 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Plans a cluster whose only server is a private copy of this machine, without a network.
 @Suite("the check before any change", .enabled(if: geteuid() == 0, "needs root"))
 struct IdentityCheckTests {
   private static let lostError = "no server has the data of cluster home, which was never reset"
   private static let s3 = "  server-config: { etcd-s3: true, etcd-s3-bucket: backups"
 
-  private let folder: ScratchFolder
-  private let helix: HelixCommand
+  private let project: LocalHostProject
+  private var folder: ScratchFolder { project.folder }
 
-  init() throws {
-    folder = try ScratchFolder()
-    let host = repository.appending(path: "Tests/Modules/CLI/HelixCLITests/Fixtures/local-host")
-      .path
-    helix = HelixCommand(
-      ["/usr/bin/unshare", "--mount", "--net", "--uts", host, folder.path, helixInfra],
-      in: URL(filePath: folder.path),
-      environment: [
-        "PATH": "\(folder.path)/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": folder.path,
-      ])
-    for version in ["v1.34.3+k3s1", "v1.34.4+k3s1"] {
-      let k3s =
-        "#!/bin/sh\ncase \"$*\" in --version) echo 'k3s version \(version) (0)' ;; *readyz*) echo ok ;; esac\n"
-      try folder.write(k3s, to: "releases/\(version)/k3s", mode: 0o755)
-      let sum = try run(
-        "/usr/bin/sha256sum", ["k3s"], in: URL(filePath: folder.file("releases/\(version)")))
-      for architecture in ["amd64", "arm64"] {
-        try folder.write(
-          sum.output + sum.output.replacing("k3s", with: "k3s-arm64"),
-          to: "releases/\(version)/sha256sum-\(architecture).txt")
-      }
-    }
-    try folder.write("#!/bin/sh\ncat \(folder.file("bucket"))\n", to: "bin/aws", mode: 0o755)
-    try folder.write("[server]\nlocalhost ansible_connection=local\n", to: "inventory/hosts")
-    try folder.write(
-      "- { hosts: all, become: true, roles: [helix.infra.k3s] }\n", to: "playbooks/site.yaml")
-    try folder.write("ours\n", to: "secrets/k3s-token")
-    try declare()
-  }
-
-  private func declare(
-    _ name: String = "home", in directory: String = "inventory", version: Int = 3,
-    _ more: String = ""
-  ) throws {
-    try folder.write(
-      """
-      cluster: \(name)
-      k3s:
-        version: v1.34.\(version)+k3s1
-        servers: server
-        token: { secret: k3s-token }
-        artifacts: { folder: releases }
-      \(more)
-
-      """, to: "\(directory)/cluster.yaml")
-  }
+  init() throws { project = try LocalHostProject() }
 
   /// Writes the record of a run on the given day of January 2027, which has one step.
   private func record(
@@ -83,27 +37,19 @@ struct IdentityCheckTests {
       to: ".kube/config")
   }
 
-  private func expect(
-    _ status: Int32, _ text: String, from arguments: String...,
-    at source: SourceLocation = #_sourceLocation
-  ) throws {
-    let result = try helix(arguments)
-    #expect(
-      result.status == status && result.all.contains(text), "\(result.all)", sourceLocation: source)
-  }
-
   @Test(
     "run records of a cluster that was never reset lead to a restore, unless --new-cluster is given"
   )
   func lostCluster() throws {
     try record(day: 1)
     try record(day: 2, "reset", of: "staging")
-    try expect(4, Self.lostError, from: "apply", "--auto-approve")
-    try expect(1, "helix-infra etcd restore SNAPSHOT", from: "status")
-    try expect(0, "Create cluster home", from: "plan", "--new-cluster", "--out", "next.plan")
-    try expect(1, "cannot prompt for approval", from: "apply", "next.plan")
+    try project.expect(4, Self.lostError, from: "apply", "--auto-approve")
+    try project.expect(1, "helix-infra etcd restore SNAPSHOT", from: "status")
+    try project.expect(
+      0, "Create cluster home", from: "plan", "--new-cluster", "--out", "next.plan")
+    try project.expect(1, "cannot prompt for approval", from: "apply", "next.plan")
     try record(day: 3, "reset")
-    try expect(0, "Create cluster home", from: "plan")
+    try project.expect(0, "Create cluster home", from: "plan")
   }
 
   @Test(
@@ -111,11 +57,11 @@ struct IdentityCheckTests {
   )
   func kubeconfig() throws {
     try writeKubeconfig(server: "192.0.2.99")
-    try expect(0, "Create cluster home", from: "plan")
+    try project.expect(0, "Create cluster home", from: "plan")
     try writeKubeconfig()
-    try expect(4, Self.lostError, from: "plan")
+    try project.expect(4, Self.lostError, from: "plan")
     try record(day: 1, outcome: "interrupted")
-    try expect(0, "Create cluster home", from: "plan")
+    try project.expect(0, "Create cluster home", from: "plan")
   }
 
   @Test("an install whose server has worked for a day is a cluster, even if an agent failed")
@@ -128,7 +74,7 @@ struct IdentityCheckTests {
     for (time, status) in [("2026-01-01", 4), ("2999-01-01", 0)] as [(String, Int32)] {
       let record = [lines[0], lines[1], failure, lines[2], ""].joined(separator: "\n")
       try folder.write(record.replacing("2027-01-01", with: time), to: path)
-      try expect(status, "cluster home", from: "plan")
+      try project.expect(status, "cluster home", from: "plan")
     }
   }
 
@@ -138,31 +84,31 @@ struct IdentityCheckTests {
     try writeKubeconfig()
     let secondOfJanuary = 1_798_848_000
     try folder.write("staging \(secondOfJanuary) aa\n", to: "state/resets")
-    try expect(4, Self.lostError, from: "plan")
+    try project.expect(4, Self.lostError, from: "plan")
     try folder.write("home \(secondOfJanuary) aa\n", to: "state/resets")
-    try expect(0, "Create cluster home", from: "plan")
+    try project.expect(0, "Create cluster home", from: "plan")
     try record(day: 3)
-    try expect(4, Self.lostError, from: "plan")
+    try project.expect(4, Self.lostError, from: "plan")
   }
 
   @Test(
     "a snapshot in the bucket shows a lost cluster, and a bucket that cannot be listed does not")
   func bucket() throws {
-    try declare("home", Self.s3 + ", etcd-s3-folder: home }")
-    try expect(0, "Create cluster home", from: "plan")
+    try project.declare("home", Self.s3 + ", etcd-s3-folder: home }")
+    try project.expect(0, "Create cluster home", from: "plan")
     try folder.write(
       #"{"Contents":[{"Key":"home/etcd-snapshot-a-1798848000","Size":1,"LastModified":"2027-01-02T00:00:00Z"}]}"#,
       to: "bucket")
-    try expect(4, "helix-infra etcd restore etcd-snapshot-a-1798848000", from: "plan")
+    try project.expect(4, "helix-infra etcd restore etcd-snapshot-a-1798848000", from: "plan")
   }
 
   @Test("a new cluster needs a snapshot folder that no other cluster of the repository uses")
   func snapshotFolder() throws {
-    try declare("home", Self.s3 + " }")
-    try expect(4, "etcd-s3-folder: home", from: "plan")
-    try declare("staging", in: "clusters/staging", Self.s3 + ", etcd-s3-folder: shared/ }")
-    try declare("home", Self.s3 + ", etcd-s3-folder: shared }")
-    try expect(4, "cluster staging in clusters/staging/ also uploads", from: "plan")
+    try project.declare("home", Self.s3 + " }")
+    try project.expect(4, "etcd-s3-folder: home", from: "plan")
+    try project.declare("staging", in: "clusters/staging", Self.s3 + ", etcd-s3-folder: shared/ }")
+    try project.declare("home", Self.s3 + ", etcd-s3-folder: shared }")
+    try project.expect(4, "cluster staging in clusters/staging/ also uploads", from: "plan")
   }
 
   @Test(
@@ -174,8 +120,8 @@ struct IdentityCheckTests {
     try folder.write(
       "[server]\nlocalhost ansible_connection=local\n[agent]\na ansible_host=127.0.0.1 ansible_port=1\n",
       to: "inventory/hosts")
-    try declare("home", "  agents: agent\n  server-config: { \(setting) }")
-    try expect(
+    try project.declare("home", "  agents: agent\n  server-config: { \(setting) }")
+    try project.expect(
       status, status == 0 ? "Create cluster home" : "flannel-backend: wireguard-native",
       from: "plan")
   }
@@ -183,10 +129,11 @@ struct IdentityCheckTests {
   @Test("a server with another token is not removed without --without-token")
   func otherToken() throws {
     try folder.write("theirs", to: "token")
-    try expect(
+    try project.expect(
       4, "helix-infra reset --no-snapshot --without-token", from: "reset", "--no-snapshot",
       "--auto-approve")
-    try expect(1, "cannot prompt for approval", from: "reset", "--no-snapshot", "--without-token")
+    try project.expect(
+      1, "cannot prompt for approval", from: "reset", "--no-snapshot", "--without-token")
   }
 
   @Test("a rename is refused while the cloud resources of the old name cannot be ruled out")
@@ -196,12 +143,12 @@ struct IdentityCheckTests {
       #"a {"started":"20270101T000000Z","seconds":1,"failures":[],"#
         + #""start":{"changes":{},"steps":1,"parallelism":1,"cluster":"old"}}"# + "\n",
       to: "state/history")
-    try expect(0, "Cluster: home", from: "plan")
+    try project.expect(0, "Cluster: home", from: "plan")
     try folder.write("a\n", to: "secrets/linode-token")
     try folder.write(
       "token: { secret: linode-token }\nregion: eu-central\npools: { burst: { type: g6-nanode-1, minimum: 1, maximum: 1 } }\n",
       to: "inventory/linode.yaml")
-    try expect(4, "cannot rename cluster old to home", from: "plan")
+    try project.expect(4, "cannot rename cluster old to home", from: "plan")
   }
 
   @Test(
@@ -210,26 +157,27 @@ struct IdentityCheckTests {
   func upgradeStrategy() throws {
     let section = "upgrade: { plans: { agents: { drain: true } } }"
     try folder.write("ours", to: "token")
-    try declare(version: 4, section)
-    #expect(try helix("plan").output.hasPrefix("Upgrade cluster home"))
+    try project.declare(version: 4, section)
+    #expect(try project.helix("plan").output.hasPrefix("Upgrade cluster home"))
     try folder.write(
-      "- { hosts: all, roles: [helix.infra.system_upgrade] }\n", to: "playbooks/upgrade.yaml")
-    try expect(64, "strategy: controller", from: "plan")
-    try declare(version: 3, section)
-    try expect(0, "Cluster: home", from: "plan")
-    try expect(64, "strategy: controller", from: "validate")
-    try expect(64, "strategy: controller", from: "plan", "playbooks/upgrade.yaml")
+      "- { hosts: all, roles: [helix.infra.system_upgrade] }\n",
+      to: "playbooks/upgrade.yaml")
+    try project.expect(64, "strategy: controller", from: "plan")
+    try project.declare(version: 3, section)
+    try project.expect(0, "Cluster: home", from: "plan")
+    try project.expect(64, "strategy: controller", from: "validate")
+    try project.expect(64, "strategy: controller", from: "plan", "playbooks/upgrade.yaml")
   }
 
   @Test("history lists the runs of the selected cluster, and exec names it")
   func selectedCluster() throws {
-    try declare("staging", in: "clusters/staging")
+    try project.declare("staging", in: "clusters/staging")
     try record(day: 1)
     try record(day: 2, of: "staging")
-    try expect(0, "20270101T000000Z", from: "history", "last")
-    try expect(0, "20270102T000000Z", from: "history", "last", "-i", "clusters/staging")
-    #expect(try !helix("history", "-i", "inventory").output.contains("20270102"))
-    try expect(0, "Cluster: home", from: "exec", "all", "--", "true")
+    try project.expect(0, "20270101T000000Z", from: "history", "last")
+    try project.expect(0, "20270102T000000Z", from: "history", "last", "-i", "clusters/staging")
+    #expect(try !project.helix("history", "-i", "inventory").output.contains("20270102"))
+    try project.expect(0, "Cluster: home", from: "exec", "all", "--", "true")
   }
 
   @Test("input that was typed before the prompt approves nothing")

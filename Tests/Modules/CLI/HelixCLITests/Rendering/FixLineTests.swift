@@ -6,6 +6,15 @@ import Testing
 
 @Suite("fix lines in a plan")
 struct FixLineTests {
+  @Test(
+    "advice keeps the inventory after a short option with its value",
+    arguments: ["-n50", "-n=50", "-fn50"])
+  func joinedValue(option: String) {
+    #expect(
+      RunCommands(["logs", "a", option, "-i", "b"]).line(of: .status)
+        == "helix-infra status --inventory b")
+  }
+
   @Test("keeps each host's suggested command on its own unwrapped line")
   func commandsStayWhole() throws {
     let hosts: [HostName] = ["worker-1", "worker-2", "worker-3"]

@@ -50,9 +50,9 @@ struct PlaintextPasswordTests {
     let restored = try savedAndRead(plan(url)).restoringPasswords(from: current)
     #expect(restored.differingChanges(now: current) == [Self.address])
     let saved = try savedAndRead(plan("", undo: url))
-    #expect(throws: Failure.self) {
-      try saved.restoringPasswords(from: plan("", undo: url, reason: other))
-    }
+    let shifted = try plan("", undo: url, reason: other)
+    #expect(
+      try saved.restoringPasswords(from: shifted).differingChanges(now: shifted) == [Self.address])
   }
 
   @Test("the titles of a hook omit a password, even if it would be truncated")
@@ -89,7 +89,7 @@ struct PlaintextPasswordTests {
     for text in outputs { #expect(text.contains("›@proxy.invalid") && !text.contains("u:canary")) }
     #expect(folder.text(of: "a") == url)
     let given = try fixture.helix(["plan", "--json", "-e", "proxy=\(url)"])
-    #expect(given.errors.contains("a password that was passed with -e"))
+    #expect(given.output.contains(#""credentials""#) && !given.all.contains("u:canary"))
   }
 
   @Test("the error for an invalid mirror omits its password")

@@ -56,12 +56,12 @@ struct TextToHostTests {
       etcd-s3-bucket: 1.10
       disable-network-policy: yes
       etcd-snapshot-retention: 5
-      """, host: "{ resolv-conf: 1e3, node-ip: [0x7F] }"
+      """, host: "{ resolv-conf: 1e3, tls-san: [0x7F] }"
     ).settings(of: "s1", .server)
     let expected = [
       "write-kubeconfig-mode": "0640", "etcd-s3-folder": "2024_01", "etcd-s3-region": "no",
       "etcd-s3-bucket": "1.10", "disable-network-policy": "true", "etcd-snapshot-retention": "5",
-      "resolv-conf": "1e3", "node-ip": "0x7F",
+      "resolv-conf": "1e3", "tls-san": "0x7F",
     ]
     #expect(settings.values.mapValues(\.joinedText) == expected)
     // Values are quoted if k3s would otherwise parse them as another type.
@@ -83,10 +83,10 @@ struct TextToHostTests {
       } ?? ""
     }.filter { !$0.hasSuffix(":") }
     let settings = try cluster(
-      "kubelet-arg:\n" + texts.map { "  - \($0)" }.joined(separator: "\n")
+      "tls-san:\n" + texts.map { "  - \($0)" }.joined(separator: "\n")
     ).settings(of: "s1", .server)
-    #expect(settings["kubelet-arg"]?.texts == texts)
-    let read = try parsedValues(ofYAML: try #require(settings.rendered.plain))["kubelet-arg"]
+    #expect(settings["tls-san"]?.texts == texts)
+    let read = try parsedValues(ofYAML: try #require(settings.rendered.plain))["tls-san"]
     #expect(read == .texts(texts.map { ExactText($0) }))
   }
 

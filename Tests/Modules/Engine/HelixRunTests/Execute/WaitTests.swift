@@ -240,17 +240,7 @@ struct WaitTests {
   func reportsDeadline() async throws {
     let answers = [CommandOutput?](repeating: notReady, count: 20)
     let run = try await runWait([("is-ready;", respondInOrder(answers + [ready]))], diagnosis: nil)
-    #expect(run.log.notes == ["waiting until web-1 is ready (30 s left)"])
-  }
-
-  @Test("a wait reports its remaining time in whole seconds")
-  func wholeSeconds() async throws {
-    let slow: ScriptedShell.Answer = { [clock] _ in
-      try await clock.sleep(for: .milliseconds(30_400))
-      return clock.now > .seconds(31) ? ready : notReady
-    }
-    let run = try await runWait([("is-ready;", slow)], timeout: 90, diagnosis: nil)
-    #expect(run.log.notes == ["waiting until web-1 is ready (59 s left)"])
+    #expect(run.log.notes == ["waiting until web-1 is ready (for at most 60 s)"])
   }
 
   @Test("a long wait reports a recurring error once, without waiting for the timeout")

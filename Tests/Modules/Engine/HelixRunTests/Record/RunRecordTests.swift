@@ -100,7 +100,7 @@ struct RunRecordTests {
     #expect(try RunHistory.read(path).lines.map(\.event) == run.log.events)
   }
 
-  @Test("ignores an incomplete last line but rejects other invalid lines")
+  @Test("ignores an incomplete last line and reports other invalid lines")
   func truncatedRecord() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch.file("state"), clock: ManualClock())
@@ -113,10 +113,8 @@ struct RunRecordTests {
       #expect(!reading.isComplete)
     }
     try scratch.write("{}\n" + text, to: "broken.jsonl")
-    let error = #expect(throws: Diagnostic.self) {
-      try RunHistory.read(scratch.file("broken.jsonl"))
-    }
-    #expect(error?.location?.line == 1)
+    let broken = try RunHistory.read(scratch.file("broken.jsonl"))
+    #expect(broken.damage?.summary.hasPrefix("line 1 ") == true && broken.lines.count == 3)
   }
 
   @Test("reads run records written by earlier versions")

@@ -31,7 +31,9 @@ final class FakeHost: Shell {
   }
 
   func writeFile(_ text: String, in name: String, mode: String = "0644") throws {
-    try ControllerFile("\(folder)/\(name)", home: "").write(text, mode: mode)
+    let path = "\(folder)/\(name)"
+    try LocalFile.createDirectory(path.parentPath)
+    try LocalFile.replace(path, with: text.utf8, mode: mode_t(mode, radix: 8) ?? 0)
   }
 
   func text(of name: String) -> String? {

@@ -21,7 +21,7 @@ struct ComponentArgumentsTests {
 
   /// The contents of a fake k3s binary, with flag names concatenated as in a real Go binary.
   private static let fakeBinaryContents =
-    "\u{0}eviction-max-pod-grace-periodmax-openmax-podsmaximum-dead-containerseviction-hardeviction-softnode-labels\u{0}"
+    "\u{0}eviction-max-pod-grace-periodmax-openmax-podsmaximum-dead-containerseviction-hardeviction-softnode-labels\u{0}--max-pods must"
 
   @Test(
     "reports a flag that is not in the unpacked k3s binary and suggests the closest match",
@@ -29,6 +29,7 @@ struct ComponentArgumentsTests {
       ("max-pods=80", [:]), ("max-podz=80", ["max-podz": "max-pods"]),
       ("--eviction-hrad=x", ["eviction-hrad": "eviction-hard"]),
       ("node-lables=a=b", ["node-lables": "node-labels"]), ("quite-other=1", ["quite-other": ""]),
+      ("max-pod=80", ["max-pod": "max-pods"]), ("pod-grace=1", ["pod-grace": ""]),
       // The running k3s already accepts this flag.
       ("known-before=2", [:]),
     ])
@@ -42,7 +43,9 @@ struct ComponentArgumentsTests {
     let warning = arguments.warning(found)
     #expect((warning == nil) == expected.isEmpty)
     if let suggestion = expected.values.first, !suggestion.isEmpty {
-      #expect(warning?.remedy == "did you mean \(suggestion)?")
+      #expect(
+        warning?.remedy
+          == "did you mean \(suggestion)? correct it in cluster.yaml or the host's k3s_config")
     }
     // A host without k3s has no binary to search.
     #expect(try ShellHost().ask(#require(arguments.unknownFlagsFact)).isEmpty)

@@ -31,7 +31,8 @@ struct NodeAddressTests {
     ])
   func newNodes(setting: String) throws {
     let scenario = try K3sScenario(
-      setting, "server master-1 fresh", "server master-2 fresh", "agent worker-1 fresh")
+      setting, "server master-1 fresh also=fd00::11", "server master-2 fresh also=fd00::12",
+      "agent worker-1 fresh also=fd00::21")
     for host: HostName in ["master-1", "master-2", "worker-1"] {
       #expect(try #require(try scenario.writtenConfig(on: host))["node-ip"] == nil)
     }
@@ -120,7 +121,7 @@ struct NodeAddressTests {
 
   @Test("removes an IPv4-only node-ip that prevents a dual-stack node from starting")
   func brokenDualStack() throws {
-    var scenario = try K3sScenario(Self.dualStack, "server master-1 server")
+    var scenario = try K3sScenario(Self.dualStack, "server master-1 server also=fd00::11")
     try scenario.setConfig(
       of: "master-1", adding: "node-ip: 192.0.2.11", "cluster-cidr: 10.42.0.0/16,2001:db8:42::/56")
     scenario.answers["master-1/k3s-state"] = try K3sScenario.profile("server", "k3s-state")

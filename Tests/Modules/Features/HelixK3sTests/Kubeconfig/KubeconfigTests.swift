@@ -184,6 +184,19 @@ struct KubeconfigTests {
     #expect(backups.count == (otherCluster == "helix" ? 1 : 0))
   }
 
+  @Test("a merge keeps the fields that the user has added, but no other credentials")
+  func ownFields() throws {
+    let merged = try KubeconfigMerger().merge(
+      Self.kubeconfigText(named: "helix", server: Self.address),
+      into: """
+        kind: Config
+        clusters: [{ name: helix, cluster: { server: old, proxy-url: "socks5://a:1", insecure-skip-tls-verify: true } }]
+        users: [{ name: helix, user: { as: viewer, token: old } }]
+        """)
+    #expect(merged.contains("socks5://a:1") && merged.contains("as: viewer"), "\(merged)")
+    #expect(!merged.contains(": old") && !merged.contains("insecure"), "\(merged)")
+  }
+
   @Test("plans no change for an equivalent kubeconfig in JSON", .needsKubectl)
   func json() async throws {
     try await apply()

@@ -1,7 +1,6 @@
-internal import FoundationEssentials
-internal import Glibc
-internal import HelixModel
-internal import HelixSystem
+import FoundationEssentials
+import Glibc
+import HelixModel
 
 /// Queries git about the working directory.
 ///
@@ -77,12 +76,12 @@ package struct GitWorkingTree: Sendable {
     URL(fileURLWithPath: path).resolvingSymlinksInPath().path
   }
 
-  private static func git(_ arguments: String...) -> String? {
+  static func git(_ arguments: String...) -> String? {
     guard let result = run(arguments), result.status == 0 else { return nil }
     return String(decoding: result.output, as: UTF8.self)
   }
 
-  private static func run(_ arguments: [String]) -> Program.Result? {
+  static func run(_ arguments: [String]) -> Program.Result? {
     // Remove the variables that git sets in hooks, because they would override the working directory.
     let environment = ProcessInfo.processInfo.environment
       .filter { !["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"].contains($0.key) }
