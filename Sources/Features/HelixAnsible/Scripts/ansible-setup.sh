@@ -33,10 +33,8 @@ helix_setup() {
   for module in $helix_modules; do
     modules=$1/missing/ansible_collections/$(printf %s "${module%.*}" | tr . /)/plugins/modules
     mkdir -p "$modules"
-    cat >"$modules/${module##*.}.py" <<END
-#!/bin/sh
-echo '{"failed": true, "msg": "a delegated play needs this collection: ansible-galaxy collection install ${module%.*}"}'
-END
+    message="a delegated play needs this collection: ansible-galaxy collection install ${module%.*}"
+    printf '%s\n' '#!/bin/sh' "echo '{\"failed\": true, \"msg\": \"$message\"}'" >"$modules/${module##*.}.py"
   done
   printf '%s\n' 'import importlib.machinery, os, runpy, sys' 'here = os.path.dirname(__file__)' \
     'sys.path.append(here + "/missing")' \
