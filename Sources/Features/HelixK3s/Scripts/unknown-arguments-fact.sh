@@ -9,9 +9,6 @@ set -- "$@"
 
 . data-dir.sh
 
-# After a rollback, `current` still links to the newer version (k3s cmd/k3s/main.go, `extract`).
-helix_program=$(readlink /proc/[0-9]*/exe | grep -m 1 "^$helix_data/data/.*/bin/k3s$") ||
-  helix_program=$helix_data/data/current/bin/k3s
 # Prints the longest text in the program that is one edit away from a name.
 helix_near() {
   awk -v name="$1" 'BEGIN { for (i = 0; i <= length(name); i++) {
@@ -29,8 +26,10 @@ helix_has_flag() {
     awk -v plural="$1s" '$0 == plural { n++; next } !/^-/ { n = 1; exit } END { exit n != 1 }'
 }
 helix_found=$(grep -so '[^a-z-]\(--\)*[a-z0-9][a-z0-9_.-]*+*=' /etc/rancher/k3s/config.yaml) || :
-[ ! -f "$helix_program" ] || for helix_name in "$@"; do
+for helix_name in "$@"; do
   case $helix_found in *[!a-z-]"$helix_name"[+=]* | *--"$helix_name"[+=]*) continue ;; esac
+  # Prefer the running program: after a rollback, `current` links to the newer one (k3s cmd/k3s/main.go, `extract`).
+  helix_program=$(readlink -e /proc/*/exe "$helix_data/data/current/bin/k3s" | grep -m 1 '/data/.*/bin/k3s$') || break
   helix_has_flag "$helix_name" || echo "unknown $helix_name $(helix_near "$helix_name")"
 done
 echo end

@@ -31,9 +31,9 @@ END {
   if (ipv4 || ipv6) print "default-interface", (ipv4 ? ipv4 : ipv6) }'
 # The firmware of a Raspberry Pi reads the kernel command line from one of these files.
 # With Ubuntu's A/B boot, a kernel update fills new/, which replaces current/ at the next boot.
-helix_file=/boot/firmware/new/cmdline.txt
-! grep -qs cgroup_enable=memory "$helix_file" || helix_file=''
-for helix_file in "$helix_file" /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt; do
+for helix_file in $(grep -sL cgroup_enable=memory /boot/firmware/new/cmdline.txt) \
+  /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt
+do
   [ ! -f "$helix_file" ] || { echo "cmdline-file $helix_file"; break; }
 done
 helix_selinux_state
