@@ -78,6 +78,8 @@ struct ExtraVariables: Sendable {
 
   /// Returns whether any word of a variable's path names a credential, unless the last word describes something else.
   private static func suggestsCredential(_ path: String, value: String) -> Bool {
+    // The keys of such a mapping are arbitrary, for example `user`.
+    if path.contains(#/(?i)(credential|password|secret|token)s\./#) { return true }
     let words: [String] = path.matches(of: #/[A-Z]?[a-z]+|[A-Z]+/#).map { $0.output.lowercased() }
     let name: String = words.joined(separator: "_")
     let description =

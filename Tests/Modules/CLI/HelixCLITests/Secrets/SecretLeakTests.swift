@@ -117,7 +117,7 @@ struct SecretLeakTests {
       "db_pwd=canary", "dbPass=canary", "password_db2=canary", "secret_key_base=canary",
       "encryption_key=canary",
       "k3s_token_value=canary", #"{"secrets": {"db": "canary"}}"#,
-      "v=https://h/x?token=canary0canary0",
+      "v=https://h/x?token=canary0canary0", #"{"passwords": {"user": "canary"}}"#,
     ])
   func credentialName(argument: String) throws {
     try project.expect(
