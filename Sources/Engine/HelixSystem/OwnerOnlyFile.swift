@@ -11,6 +11,7 @@ package struct OwnerOnlyFile: ~Copyable {
 
   private let path: String
   private let draft: String
+  private let existing: Existing
 
   /// Starts a file, and creates its directory if necessary.
   package init(_ path: String, existing: Existing = .replace) throws(Diagnostic) {
@@ -21,11 +22,7 @@ package struct OwnerOnlyFile: ~Copyable {
     }
     var status = stat()
     if lstat(path, &status) == 0 {
-      guard existing == .replace else {
-        throw Diagnostic(
-          "\"\(path)\" already exists", reason: "this command never overwrites an existing file",
-          remedy: "specify another path, or move the existing file")
-      }
+      guard existing == .replace else { throw SystemError(code: EEXIST).creationError(path) }
       // The rename would replace a device, or a symbolic link such as /dev/stdout.
       guard status.st_mode & S_IFMT == S_IFREG else {
         throw Diagnostic(
@@ -47,7 +44,7 @@ package struct OwnerOnlyFile: ~Copyable {
       )
     }
     try Self.reportingErrors(path) { () throws(SystemError) in try LocalFile.create(draft, []) }
-    (self.path, self.draft) = (path, draft)
+    (self.path, self.draft, self.existing) = (path, draft, existing)
   }
 
   deinit { unlink(draft) }
@@ -60,7 +57,9 @@ package struct OwnerOnlyFile: ~Copyable {
 
   /// Moves the content into place atomically.
   package func finish() throws(Diagnostic) {
-    try Self.reportingErrors(path) { [draft, path] () throws(SystemError) in
+    try Self.reportingErrors(path) { [draft, path, existing] () throws(SystemError) in
+      // Claim the path, which another process may have taken since the start.
+      if existing == .refuse { try LocalFile.create(path, []) }
       try LocalFile.publish(draft, as: path, mode: 0o600)
     }
   }
@@ -79,9 +78,20 @@ package struct OwnerOnlyFile: ~Copyable {
     do {
       return try body()
     } catch {
-      throw Diagnostic(
-        "cannot write \"\(path)\"", reason: error.reason,
-        remedy: "specify a path in a writable directory")
+      throw error.creationError(path)
     }
+  }
+}
+
+extension SystemError {
+  /// Returns the diagnostic for a failure to create a file at a path that the user has chosen.
+  package func creationError(_ path: String) -> Diagnostic {
+    code == EEXIST
+      ? Diagnostic(
+        "\"\(path)\" already exists", reason: "this command never overwrites an existing file",
+        remedy: "specify another path, or move the existing file")
+      : Diagnostic(
+        "cannot write \"\(path)\"", reason: reason, remedy: "specify a path in a writable directory"
+      )
   }
 }

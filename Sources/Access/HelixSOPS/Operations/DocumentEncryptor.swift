@@ -63,8 +63,9 @@ struct DocumentEncryptor {
         Diagnostic(
           "encryption would change the value of \(item.path.sopsPath)",
           reason:
-            "SOPS stores a number, Boolean or time without its spelling, so 012345 becomes 5349, and 1.10 becomes 1.1",
-          remedy: "put the value in quotes to keep its text, or write it in its usual form",
+            "SOPS stores a value without its spelling, so 012345 becomes 5349, 1.10 becomes 1.1, and no becomes \"no\"",
+          remedy:
+            "put the value in quotes to keep its text, or write it in its usual form, such as 1.1 or false",
           at: item.location)
       })
   }

@@ -7,10 +7,7 @@ extension SOPSConfig {
     let rules: [CreationRule] = rules ?? []
     return rules.indices.compactMap { (index: Int) -> Diagnostic? in
       let rule: CreationRule = rules[index]
-      guard let paths = SamplePaths.matching(rule.pathPattern),
-        let earlier = rules[..<index].first(where: { (earlier: CreationRule) in
-          paths.allSatisfy { earlier.pathPattern?.matches($0) ?? true }
-        })
+      guard let earlier = rules[..<index].first(where: { $0.matchesAllFiles(of: rule) })
       else { return nil }
       let leavesPlaintext: Bool = earlier.selection != nil && earlier.selection != rule.selection
       return Diagnostic(
@@ -25,12 +22,27 @@ extension SOPSConfig {
   }
 }
 
+extension CreationRule {
+  fileprivate func matchesAllFiles(of other: CreationRule) -> Bool {
+    // This pattern may exclude any character that it names, or one that it does not.
+    Set(("q_-." + (pathPattern?.text ?? "")).unicodeScalars).allSatisfy {
+      (filler: Unicode.Scalar) in
+      SamplePaths(filler: filler).matching(other.pathPattern)?.allSatisfy {
+        pathPattern?.matches($0) ?? true
+      } ?? false
+    }
+  }
+}
+
 /// Generates paths that a regular expression matches, with each of its alternatives and several fillers for a wildcard.
-private enum SamplePaths {
+private struct SamplePaths {
   private static let limit: Int = 20_000
 
+  /// The character that is tried first for a wildcard.
+  let filler: Unicode.Scalar
+
   /// Returns nil if the pattern has too many variants, or syntax that is not supported here.
-  static func matching(_ pattern: RE2Pattern?) -> [String]? {
+  func matching(_ pattern: RE2Pattern?) -> [String]? {
     let text: String = pattern?.text ?? ""
     let paths: [String] = (variants(of: text[...]) ?? []).flatMap { (path: String) -> [String] in
       // Each end that is not anchored can continue.
@@ -39,7 +51,7 @@ private enum SamplePaths {
     return paths.isEmpty ? nil : paths
   }
 
-  private static func variants(of pattern: Substring) -> [String]? {
+  private func variants(of pattern: Substring) -> [String]? {
     let term = #/(\\.|\[(?:\\.|[^\]])+\]|\((?:\\.|[^()])*\)|.)([*+?]*)/#
     var finished: [String] = []
     var paths: [String] = [""]
@@ -51,13 +63,13 @@ private enum SamplePaths {
       guard var parts = variants(ofAtom: match.1) else { return nil }
       if match.2.contains(where: { $0 != "?" }) { parts = [parts[0], parts.joined()] }
       if ["*", "?"].contains(match.2.first) { parts.append("") }
-      guard paths.count * parts.count <= limit else { return nil }
+      guard paths.count * parts.count <= Self.limit else { return nil }
       paths = paths.flatMap { (path: String) -> [String] in parts.map { path + $0 } }
     }
     return finished + paths
   }
 
-  private static func variants(ofAtom atom: Substring) -> [String]? {
+  private func variants(ofAtom atom: Substring) -> [String]? {
     if atom == "^" || atom == "$" { return [""] }
     if atom.count > 1, atom.first == "(" {
       let body: Substring = atom.dropFirst().dropLast().trimmingPrefix("?:")
@@ -66,7 +78,8 @@ private enum SamplePaths {
     guard atom != "{", let pattern = try? RE2Pattern(String(atom), isAnchored: true) else {
       return nil
     }
-    let characters: [String] = ("qZ0/" + atom).map(String.init).uniqued().filter(pattern.matches)
+    let characters: [String] = ("\(filler)Z0/" + atom).map(String.init).uniqued().filter(
+      pattern.matches)
     return characters.isEmpty ? nil : characters
   }
 }

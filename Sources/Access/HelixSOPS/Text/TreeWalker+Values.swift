@@ -98,14 +98,25 @@ struct ScalarResolver {
     return typedValue(bytes, node) ?? .text(bytes)
   }
 
-  /// Whether a number, Boolean or time is written differently than SOPS writes its value.
+  /// Whether SOPS would write a scalar with another spelling, or with quotes that change its meaning.
   func isRespelled(_ node: Int, as value: SOPSValue) -> Bool {
-    guard value.textBytes == nil, value != .null else { return false }
+    if let text = value.textBytes { return !scalar.isJSON && losesType(node, text) }
+    guard value != .null else { return false }
     let bytes: [UInt8] = scalar.value(of: tree.nodes[node], extras: tree.extras[node])
     let position = YAMLScalarEncoder.Position(style: .plain, isInFlow: false)
     return scalar.isJSON
       ? JSONScalarEncoder.encode(value) != bytes
       : YAMLScalarEncoder.encode(value, at: position) != .inline(bytes)
+  }
+
+  /// Whether a value that SOPS reads as a string has another type for Ansible and kubectl, which read YAML 1.1.
+  private func losesType(_ node: Int, _ text: [UInt8]) -> Bool {
+    if let tag = tree.extras[node]?.expandedTag {
+      return tag == "tag:yaml.org,2002:binary" && UTF8ScalarDecoder.isValid(text)
+    }
+    // Ansible reads `y` and `n` as strings.
+    return tree.nodes[node].style == .plain && text.count > 1
+      && YAMLScalarEncoder.isYAML11Literal(text)
   }
 
   /// Whether a list item is a comment that SOPS has encrypted.

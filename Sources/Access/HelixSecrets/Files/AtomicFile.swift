@@ -160,17 +160,7 @@ package enum NewFile {
     do {
       try LocalFile.create(path, bytes, mode: mode)
     } catch {
-      throw writeError(path, code: error.code)
+      throw error.creationError(path)
     }
-  }
-
-  private static func writeError(_ path: String, code: Int32) -> Diagnostic {
-    code == EEXIST
-      ? Diagnostic(
-        "\"\(path)\" already exists", reason: "this command never overwrites an existing file",
-        remedy: "specify another path, or move the existing file")
-      : Diagnostic(
-        "cannot write \"\(path)\"", reason: String(cString: strerror(code)),
-        remedy: "specify a path in a writable directory")
   }
 }

@@ -25,7 +25,7 @@ package enum ClusterFile: String, Sendable {
     {
       self = .kubeconfig
     } else if bytes.containsText("current-context"),
-      Self.text(of: bytes[...]).contains(#/\btoken"?:\s*["']?[\w.-]{23}/#),
+      Self.hasLogin(Self.text(of: bytes[...])),
       Self.text(of: bytes[...]).contains(#/(?m)^\s*"?kind"?: "?Config\b/#)
     {
       self = .kubeconfig
@@ -44,6 +44,14 @@ package enum ClusterFile: String, Sendable {
 
   private static func text(of bytes: ArraySlice<UInt8>) -> String {
     String(decoding: bytes, as: UTF8.self)
+  }
+
+  /// Returns whether a kubeconfig has a token or a password that is neither encrypted nor a placeholder.
+  private static func hasLogin(_ text: String) -> Bool {
+    text.matches(
+      of: #/\b(?:token"?:\s*["']?([\w.:-]{23,})|password"?:[ ]*["']?(?!ENC\[)(\w[^\s"',}]*))/#
+    )
+    .contains { !Placeholders.isRequest(String($0.1 ?? $0.2 ?? "")) }
   }
 
   /// Returns whether a file is etcd's database, or an archive of k3s's SQLite database.

@@ -6,19 +6,25 @@ enum Placeholders {
     "dist", "example", "sample", "template", "tmpl", "tpl",
   ]
 
+  private static let extensions: Set<Substring> = [
+    "enc", "env", "ini", "json", "sops", "yaml", "yml",
+  ]
+
   /// Returns the path of the file that a sample stands for, such as `a.yaml` for `a.yaml.example`; nil for other files.
   static func original(ofSample path: String) -> String? {
     let parts: [Substring] = path.baseName.split(separator: ".", omittingEmptySubsequences: false)
-    let kept: [Substring] = parts.prefix(1) + parts.dropFirst().filter { !sampleMarks.contains($0) }
-    guard kept.count < parts.count || parts[0].contains(#/(^|[-_])(example|sample)$/#) else {
-      return nil
-    }
+    // Only extensions follow the mark, which excludes `db.example.com.yaml`.
+    let stem: ArraySlice<Substring> = parts[...(parts.lastIndex { !extensions.contains($0) } ?? 0)]
+    guard let mark = stem.last,
+      stem.count > 1 ? sampleMarks.contains(mark) : mark.contains(#/(^|[-_])(example|sample)$/#)
+    else { return nil }
+    let kept: [Substring] = Array(stem.prefix(max(1, stem.count - 1))) + parts[stem.count...]
     return path.dropLast(path.baseName.count) + kept.joined(separator: ".")
   }
 
-  /// Returns whether a value refers to a variable of envsubst or Flux.
+  /// Returns whether a value refers to a variable of envsubst or Flux; one with spaces is more likely a script.
   static func hasVariable(_ text: String) -> Bool {
-    text.contains("$") && (text.contains(#/\$\{[A-Za-z_]\w*[}:]/#) || isVariable(text))
+    text.contains("$") && (text.contains(#/^\S*\$\{[A-Za-z_]\w*[}:]\S*$/#) || isVariable(text))
   }
 
   /// Returns whether a value has only such variables; a password may also start with `$`.

@@ -20,10 +20,10 @@ struct ExtraVariables: Sendable {
   init(_ arguments: [String], reader: any SourceReader) throws(Diagnostics) {
     for argument in arguments {
       let given: Mapping = try Self.read(argument, reader: reader)
-      let secret = Mapping(
-        given.entries.filter {
-          !argument.hasPrefix("@") && Self.hasCredential($0.value, named: $0.key)
-        })
+      var secret = Mapping()
+      for entry in given.entries where !argument.hasPrefix("@") {
+        if try Self.hasCredential(entry) { secret.set(entry) }
+      }
       let others = Mapping(given.entries.filter { secret[$0.key] == nil })
       credentials = Mapping(credentials.entries.filter { given[$0.key] == nil }).merging(secret)
       variables = variables.merging(given)
@@ -56,48 +56,47 @@ struct ExtraVariables: Sendable {
     return JSONText.write(.mapping(variables))
   }
 
-  private static func hasCredential(_ node: YAMLNode, named name: String) -> Bool {
+  /// Returns the scalars of a value with their dotted paths.
+  private static func scalars(of node: YAMLNode, named name: String) -> [(
+    name: String, text: String
+  )] {
     switch node.value {
-    case .list(let elements): elements.contains { hasCredential($0, named: name) }
+    case .list(let elements): elements.flatMap { scalars(of: $0, named: name) }
     case .mapping(let mapping):
-      mapping.entries.contains { hasCredential($0.value, named: "\(name).\($0.key)") }
-    default: isSecret(node, named: name) || URLLogins.hidden(in: node.text ?? "") != node.text ?? ""
+      mapping.entries.flatMap { scalars(of: $0.value, named: "\(name).\($0.key)") }
+    default: node.value.secrets.isEmpty ? [(name, node.scalarText ?? "")] : []
+    }
+  }
+
+  private static func hasCredential(_ entry: Mapping.Entry) throws(Diagnostics) -> Bool {
+    let scalars: [(name: String, text: String)] = scalars(of: entry.value, named: entry.key)
+    for (name, text) in scalars where text.contains("{{") {
+      // The result of a template is no secret, so a diff would show this part of it.
+      let literal: String = text.replacing(#/\{[{%].*?[%}]\}/#, with: "")
+      guard literal.contains(#/\w/#), !literal.contains("://"), isSecret(literal, named: name)
+      else { continue }
+      throw Diagnostics(
+        Diagnostic(
+          "cannot keep \(name) secret, because it is partly a template",
+          remedy: "pass the literal part as a credential of its own, and refer to it:"
+            + " -e '\(entry.key)_secret=VALUE' -e '\(entry.key)={{ \(entry.key)_secret }}…'"))
+    }
+    return scalars.contains { name, text in
+      isSecret(text.replacing(#/\{\{[\w.\s]*\}\}/#, with: ""), named: name)
+        || URLLogins.hidden(in: text) != text
     }
   }
 
   /// Returns whether a scalar is a secret as a whole; a login does not make a URL one, because output hides it.
-  private static func isSecret(_ node: YAMLNode, named name: String) -> Bool {
-    guard node.value.secrets.isEmpty, let text = node.scalarText, !text.isEmpty,
-      !text.contains("{{"),
-      !["true", "false", "yes", "no"].contains(text.lowercased())
-    else { return false }
-    let scanned: Substring = text.contains("://") ? text.drop { $0 != "?" } : text[...]
-    return suggestsCredential(name, value: text)
-      || !CredentialPatterns.ranges(in: Array(scanned.utf8)).isEmpty
-  }
-
-  /// Returns whether any word of a variable's path names a credential, unless the last word describes something else.
-  private static func suggestsCredential(_ path: String, value: String) -> Bool {
-    // The keys of such a mapping are arbitrary, for example `user`.
-    if path.contains(#/(?i)(credential|password|secret|token)s\./#) { return true }
-    let words: [String] = path.matches(of: #/[A-Z]?[a-z]+|[A-Z]+/#).map { $0.output.lowercased() }
-    let name: String = words.joined(separator: "_")
-    let description =
-      #/_(dir|enabled|file|length|method|mode|name|path|policy|ttl|type|user|username)$/#
-    // These often select a method or a Kubernetes Secret.
-    let selector = #/(auth|signature|(pull|tls)_secret)$/#
-    if name.contains(description)
-      || name.contains(selector) && value.wholeMatch(of: #/[a-z\d.-]{1,15}/#) != nil
-    {
+  private static func isSecret(_ text: String, named name: String) -> Bool {
+    guard !text.isEmpty, !["true", "false", "yes", "no"].contains(text.lowercased()) else {
       return false
     }
-    let credential =
-      #/(^|_)(pass|pwd?|(encryption|license|master|signing)_key|(password|secret|token)s)(_|$)/#
-    return name.contains(credential)
-      || words.indices.contains {
-        CredentialPatterns.isCredentialName(words[...$0].joined().utf8) && words[$0] != "auth"
-      }
-      || CredentialPatterns.isCredentialName(name.utf8)
+    let scanned: Substring = text.contains("://") ? text.drop { $0 != "?" } : text[...]
+    return CredentialPatterns.suggestsCredential(path: name, value: text)
+      || !CredentialPatterns.ranges(in: Array(scanned.utf8)).isEmpty
+      // A data source name has a login without a scheme.
+      || scanned.contains(#/^[\w.-]+:[^\s\/]+@(?!sha256:)/#)
   }
 
   private static func withReferences(_ node: YAMLNode, named name: String, _ secret: SecretName)
@@ -115,7 +114,8 @@ struct ExtraVariables: Sendable {
       }
       return YAMLNode(.mapping(mapping), at: node.location)
     default:
-      return isSecret(node, named: name)
+      let text: String = node.scalarText ?? ""
+      return node.value.secrets.isEmpty && !text.contains("{{") && isSecret(text, named: name)
         ? YAMLNode(.sensitive("\(secret: secret)"), at: node.location) : node
     }
   }

@@ -38,7 +38,7 @@ struct InheritedVariables {
     case .list(let items): return items.contains { hasPlainCredential($0, named: key) }
     case .mapping(let mapping):
       guard node.namedSecret == nil else { return false }
-      let isCollection = isCredentialCollection(key)
+      let isCollection = CredentialPatterns.isCredentialCollection(key)
       return mapping.entries.contains {
         hasPlainCredential($0.value, named: isCollection ? key : $0.key)
       }
@@ -46,12 +46,8 @@ struct InheritedVariables {
     case .text, .integer, .number:
       var found = LiteralCredentials()
       found.add(node.scalarText ?? "", named: key)
-      return !found.values.isEmpty || isCredentialCollection(key)
+      return !found.values.isEmpty || CredentialPatterns.isCredentialCollection(key)
     }
-  }
-
-  private static func isCredentialCollection(_ key: String) -> Bool {
-    ["credentials", "passwords", "secrets", "tokens"].contains { key.lowercased().hasSuffix($0) }
   }
 
   private static func entryText(_ entry: Mapping.Entry) -> String {

@@ -30,11 +30,21 @@ struct TargetHostsFile {
   /// - Throws: a `Diagnostic` when the file cannot be written, or cluster.yaml does not select the machines as nodes.
   func write(_ machines: [TargetMachine], for purpose: Purpose) throws {
     guard inventory.cluster != nil, !machines.isEmpty else { return }
-    try OwnerOnlyFile.write(text(machines, for: purpose).utf8, to: path)
+    try Self.write(text(machines, for: purpose), to: path)
     let keys: [String] = try machines.map { "\($0.publicName) \(try $0.requiredHostKey())\n" }
-    try OwnerOnlyFile.write(keys.joined().utf8, to: knownHostsPath)
+    try Self.write(keys.joined(), to: knownHostsPath)
     let read = try Project.inventory(path, vault: .configured { $0.skipsDecryption = true })
     try requireNodes(machines, in: read)
+  }
+
+  /// The files have no secrets, so a failover continues even if Git tracks them.
+  private static func write(_ text: String, to path: String) throws(Diagnostic) {
+    _ = try? GitExclusion(path).add()
+    do {
+      try LocalFile.replace(path, with: text.utf8)
+    } catch {
+      throw error.diagnostic("cannot write \(path)")
+    }
   }
 
   /// Throws unless the target's inventory has each machine as a node of its role.

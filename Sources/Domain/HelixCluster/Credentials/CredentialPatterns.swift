@@ -13,13 +13,6 @@ package struct CredentialPatterns {
   /// The maximum length of a private key, allowing for a journal prefix on each line.
   private static let maximumKeyLength = 8192
 
-  /// The name suffixes that indicate a credential, written without separators.
-  private static let nameSuffixes = [
-    "password", "passwd", "passphrase", "secret", "token", "auth", "authorization", "credential",
-    "credentials", "signature", "accesskey", "accesskeyid", "secretkey", "apikey", "privatekey",
-    "joinkey", "authkey", "keydata", "psk",
-  ].map { Array($0.utf8) }
-
   private init(text: [UInt8]) { self.text = text }
 
   /// Returns the byte ranges of the credentials in a text; they may overlap.
@@ -33,15 +26,6 @@ package struct CredentialPatterns {
     }
     scanner.recordUnterminatedKey()
     return (scanner.credentialRanges + LoggedObjects.ranges(in: text)).filter { !$0.isEmpty }
-  }
-
-  /// Returns whether a flag, key or variable of this name holds a credential.
-  package static func isCredentialName(_ name: some Collection<UInt8>) -> Bool {
-    let lower = name.map { $0 >= 0x41 && $0 <= 0x5A ? $0 + 0x20 : $0 }
-    let letters = lower.filter(isAlphanumeric)
-    let lastPart = lower.split { !isAlphanumeric($0) }.last ?? []
-    return lastPart.elementsEqual("pass".utf8)
-      || nameSuffixes.contains { $0.last == letters.last && letters.suffix($0.count) == $0[...] }
   }
 
   private mutating func scanWord(_ word: Range<Int>) {
@@ -201,7 +185,7 @@ package struct CredentialPatterns {
     range.count == literal.utf8.count && hasLiteral(literal, at: range.lowerBound)
   }
 
-  private static func isAlphanumeric(_ byte: UInt8) -> Bool {
+  static func isAlphanumeric(_ byte: UInt8) -> Bool {
     byte >= 0x30 && byte <= 0x39 || byte | 0x20 >= 0x61 && byte | 0x20 <= 0x7A
   }
 

@@ -195,12 +195,12 @@ extension NodeSettings {
       let texts = names?.texts ?? []
       names = .list(texts.contains(endpoint) ? texts : texts + [endpoint])
     }
-    // The SSH configuration differs between operators, and version 0.3 wrote the alias, so keep the installed name.
+    // The node's name, which is always in the certificate, marks an address from the SSH configuration. That differs
+    // between operators, so it is kept. Version 0.3 wrote the alias itself.
+    let declared: [String] = names?.items ?? []
     if corrections == .postponed, let installed = installedSettings["tls-san"],
-      let last = installed.items.last,
-      last == node.member.sshAddress?.lowercased()
-        || !isIPAddress(node.member.address) && addresses.contains(last),
-      installed.items.dropLast() == (names?.items ?? [])[...]
+      installed.items.dropLast() == (declared + [node.name])[...]
+        || node.member.sshAddress.map({ declared + [$0] }) == installed.items
     {
       return installed
     }
@@ -213,8 +213,10 @@ extension NodeSettings {
         !["node-ip", "node-external-ip"].contains { settings[$0]?.items.contains(address) == true }
       case .postponed: installedSettings["tls-san"]?.items.contains(address) == true
       }
-    return isAdded
-      ? K3sConfigValue(words: (names?.words ?? []) + [.text(address)], isList: true) : names
+    guard isAdded else { return names }
+    let isMarked: Bool = corrections == .written && node.member.sshAddress != nil
+    let added: [String] = isMarked ? [node.name, address] : [address]
+    return K3sConfigValue(words: (names?.words ?? []) + added.map { .text($0) }, isList: true)
   }
 }
 

@@ -354,15 +354,15 @@ package struct Fetch: Hashable, Sendable, Codable {
   package var script: String
   /// The path as the user wrote it; `~` is the home directory.
   package var localPath: String
-  package var mode: String
+  /// The mode of every fetched file; the key is part of the saved plan format.
+  package private(set) var mode: String = "0600"
   package var disposal: WriteMode
 
   package init(
-    script: String, localPath: String, mode: String = "0600", disposal: WriteMode = .replace
+    script: String, localPath: String, disposal: WriteMode = .replace
   ) {
     self.script = script
     self.localPath = localPath
-    self.mode = mode
     self.disposal = disposal
   }
 }

@@ -22,7 +22,7 @@ struct CertificateNameCheck {
   /// The value is false if verification fails (curl status 51 or 60) or no suitable curl is installed. The request goes
   /// to the address that k3s listens on, because a host behind NAT may not reach its public address. `helix_request` is
   /// not used, because it skips certificate verification for GET requests.
-  var validityFact: Fact<Bool> {
+  private var validityFact: Fact<Bool> {
     Fact<Bool>(
       "k3s-certificate-name",
       command: """
@@ -36,6 +36,8 @@ struct CertificateNameCheck {
       parse: { !FactLines($0.output).has("invalid") }, summary: { $0 ? "valid" : "invalid" })
   }
 
+  var query: FactQuery { FactQuery(validityFact, on: node.host) }
+
   /// Returns a warning if the certificate lacks the address and the `tls-san` fix is postponed until the next restart.
   func warning(_ settings: NodeSettings, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
@@ -43,10 +45,12 @@ struct CertificateNameCheck {
     let isListed = { [address] (corrections: Corrections) in
       settings.settings(corrections)["tls-san"]?.items.contains(address) == true
     }
-    guard isListed(.written), !isListed(.postponed), try !facts.read(validityFact, on: node.host)
-    else {
-      return nil
-    }
+    return isListed(.written) && !isListed(.postponed) ? try warning(&facts) : nil
+  }
+
+  /// Returns a warning if the certificate lacks the address.
+  func warning(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard try !facts.read(validityFact, on: node.host) else { return nil }
     return Diagnostic(
       "the certificate of \(node.host) does not include \(address)",
       reason: "kubectl and joining servers cannot connect to that address; helix-infra adds it"

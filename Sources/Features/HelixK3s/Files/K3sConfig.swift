@@ -13,7 +13,7 @@ struct K3sConfig: CorrectableResource {
 
   var ownFacts: [FactQuery] {
     let arguments = ComponentArguments(node).unknownFlagsFact.map { FactQuery($0, on: node.host) }
-    let certificate = CertificateNameCheck(node).map { FactQuery($0.validityFact, on: node.host) }
+    let certificate = CertificateNameCheck(node)?.query
     let agentToken = ImmutableKeys.agentTokenFileFact(of: node).map { FactQuery($0, on: node.host) }
     return NodeSettings.facts(of: node) + [arguments, certificate, agentToken].compactMap(\.self)
       + FlannelNetwork.facts(of: node.cluster)

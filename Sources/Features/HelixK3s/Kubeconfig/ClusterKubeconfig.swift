@@ -41,10 +41,15 @@ package struct ClusterKubeconfig: Resource {
 
   /// The form in which version 0.3 wrote the file if the first server's address is an SSH alias.
   ///
-  /// Such a file is kept, because the alias may resolve, and the certificate may lack the server's other name.
+  /// Such a file is kept while the certificate lacks the server's address, because the alias may resolve.
   private var aliasRewrite: KubeconfigRewrite? {
     guard cluster.endpoint == nil, let alias = cluster.servers.first?.sshAddress else { return nil }
     return KubeconfigRewrite(server: cluster.url(at: alias), name: cluster.name)
+  }
+
+  private var aliasCheck: CertificateNameCheck? {
+    guard aliasRewrite != nil, let server = cluster.servers.first else { return nil }
+    return CertificateNameCheck(cluster.node(server, .server, at: spec.path.location))
   }
 
   private func serverFact(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
@@ -62,6 +67,7 @@ package struct ClusterKubeconfig: Resource {
       cluster.servers.map { FactQuery(serverFact(rewrite), on: $0.host) }
     }
     return cluster.facts.clusterState + served + [FactQuery(localFact, on: .controller)]
+      + [aliasCheck?.query].compactMap(\.self)
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -75,8 +81,10 @@ package struct ClusterKubeconfig: Resource {
     }
     if let local, wouldOverwriteOthers(in: local) { return .refused(otherClustersError) }
     let isRenewed = try renewsAdminCertificate(source, &facts)
-    let installed: KubeconfigRewrite =
-      aliasRewrite.flatMap { $0.server == local?.entryServer ? $0 : nil } ?? rewrite
+    let missingName: Diagnostic? =
+      source == cluster.servers.first?.host ? try aliasCheck?.warning(&facts) : nil
+    let hasAlias: Bool = missingName != nil && aliasRewrite?.server == local?.entryServer
+    let installed: KubeconfigRewrite = (hasAlias ? aliasRewrite : nil) ?? rewrite
     if !isRequested, !isRenewed, let local, try isCurrent(local, installed, clusterState, &facts) {
       return .unchanged(reason: "\(spec.path.value) already points to cluster \(cluster.name)")
     }
@@ -86,6 +94,7 @@ package struct ClusterKubeconfig: Resource {
     var change = makeChange(
       local, isRequested ? avoidingStoppedServers(rewrite, clusterState) : rewrite, source,
       isRenewed ? "the certificates are being rotated" : nil)
+    if isRequested, let missingName { change.warnings.append(missingName) }
     if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
       addBackup(
         to: &change, of: local, because: "they have neither the CA nor the address of this cluster")

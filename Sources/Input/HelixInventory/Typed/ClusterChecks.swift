@@ -30,6 +30,7 @@ struct ClusterChecks {
     checkName()
     checkVersion()
     checkArtifacts()
+    checkIdentity()
     let servers = checkingHosts ? selectHosts("servers") : nil
     let agents = checkingHosts ? selectHosts("agents") : nil
     if let servers { checkServers(servers, agents: agents ?? []) }
@@ -66,6 +67,18 @@ struct ClusterChecks {
   }
 
   // MARK: - Cluster, version, artifacts
+
+  private mutating func checkIdentity() {
+    guard let identity = top.fields("secrets")?.text("identity"),
+      PrivateKeys.hidden(in: identity.value) != identity.value
+    else { return }
+    problems.append(
+      Diagnostic(
+        "secrets.identity contains a private key instead of a path",
+        remedy:
+          "move the key to a file such as .age.key, and name that file here; if cluster.yaml was committed, replace the key",
+        at: identity.location))
+  }
 
   private mutating func checkName() {
     guard let name = top.text("cluster"), !DNSName.isLabel(name.value) else { return }

@@ -34,13 +34,13 @@ package struct FreeForm {
   package func entries() throws(Diagnostics) -> [Mapping.Entry] {
     var entries: [Mapping.Entry] = []
     var problems: [Diagnostic] = []
-    for word in try wordRanges() {
+    for (index, word) in try wordRanges().enumerated() {
       guard let sign = word.first(where: { scalars[$0] == "=" }), sign > word.lowerBound else {
         problems.append(
           Diagnostic(
-            // On the command line, the word may be the rest of a password with spaces.
-            source == nil && !entries.isEmpty
-              ? "the word after the value of \(entries[entries.count - 1].key) has no name"
+            // On the command line, the word may be a part of a password.
+            source == nil
+              ? "word \(index + 1) of the argument has no name"
               : "invalid \(noun) \"\(slice(word))\"",
             reason: "inline \(noun)s must have the form name=value",
             remedy: "use name=value, or \(otherForm)", at: sourceLocation(word)))

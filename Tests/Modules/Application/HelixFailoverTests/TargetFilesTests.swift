@@ -68,6 +68,16 @@ struct TargetFilesTests {
     #expect(addresses.contains(ResourceAddress(host: "pilot-server-1", kind: "k3s-files")))
   }
 
+  @Test("Git ignores a new hosts file, and a committed one does not stop a failover")
+  func committedHostsFile() throws {
+    let file = TargetHostsFile("pilot", beside: home)
+    #expect(try run("git", ["-C", folder.path, "init", "-q"]).status == 0)
+    try file.write([target.exampleServer], for: .failover)
+    #expect(try run("git", ["-C", folder.path, "check-ignore", file.path]).status == 0)
+    #expect(try run("git", ["-C", folder.path, "add", "-f", file.path]).status == 0)
+    try file.write([target.exampleServer], for: .failover)
+  }
+
   @Test("reports a join script whose encoded secret files exceed the limit of Secrets Manager")
   func joinScriptSize() throws {
     let group = try #require(ElasticGroup(target))

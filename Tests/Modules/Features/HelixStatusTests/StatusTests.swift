@@ -59,6 +59,15 @@ struct StatusTests {
     #expect(report.problems.map { "\($0.severity): \($0.summary)" } == [expected])
   }
 
+  @Test(
+    "reports that there is no snapshot only if every server responds",
+    arguments: [("healthy", "none found"), ("two-servers-unreachable", "unknown")])
+  func missingSnapshot(name: String, text: String) throws {
+    var report = try #require(StatusCase.all.first { $0.testDescription == name }).report()
+    report.latestSnapshot = nil
+    #expect(StatusText().render(report).contains("snapshot  \(text)"))
+  }
+
   @Test("does not report a lost quorum if servers are unreachable only over SSH")
   func unreachableMajority() throws {
     let fixture = try #require(

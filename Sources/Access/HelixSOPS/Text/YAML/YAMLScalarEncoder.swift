@@ -114,23 +114,16 @@ enum YAMLScalarEncoder {
   /// Whether the text is a YAML 1.1 Boolean or base-60 number.
   ///
   /// go-yaml parses these values as strings, but quotes them in its output.
-  private static func isYAML11Literal(_ text: [UInt8]) -> Bool {
+  static func isYAML11Literal(_ text: [UInt8]) -> Bool {
     guard text.count <= 40, let first = text.first else { return false }
-    if let digit = Character(Unicode.Scalar(first)).wholeNumberValue ?? zeroIfSign(first) {
-      // Base 60, as in 12:30:45.
-      return digit >= 0 && text.contains(UInt8(ascii: ":"))
-        && text.dropFirst().allSatisfy {
-          $0 >= 0x30 && $0 <= 0x39 || $0 == UInt8(ascii: ":") || $0 == UInt8(ascii: "_")
-            || $0 == UInt8(ascii: ".")
-        }
+    if text.contains(UInt8(ascii: ":")), first <= UInt8(ascii: "9") {
+      // The pattern is that of go-yaml (encode.go, `base60float`).
+      return String(decoding: text, as: UTF8.self).wholeMatch(
+        of: #/[-+]?[0-9][0-9_]*(:[0-5]?[0-9])+(\.[0-9_]*)?/#) != nil
     }
     guard text.count <= 3 else { return false }
     return ["y", "n", "yes", "no", "on", "off"].contains(
       String(decoding: text, as: UTF8.self).lowercased())
-  }
-
-  private static func zeroIfSign(_ byte: UInt8) -> Int? {
-    byte == UInt8(ascii: "+") || byte == UInt8(ascii: "-") ? 0 : nil
   }
 
   // MARK: Block scalars

@@ -15,6 +15,7 @@ struct BootstrapCommand: AsyncParsableCommand {
       every file that they must decrypt, and a test decryption of one file per rule succeeds.
 
       The identities are those in the file of secrets.identity; a personal key is never uploaded.
+
       Examples:
         helix-infra secrets bootstrap
       """)

@@ -11,6 +11,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     discussion: """
       If a recipient is removed, also rotates the data key, and lists the values that you must \
       replace because that recipient could read them.
+
       With --add-age, gives another operator your access: adds their public key to every rule in \
       .sops.yaml and every encrypted file under the current directory that has one of your age keys.
 

@@ -27,6 +27,35 @@ struct SecretLeakTests {
       """, 0, "")
   }
 
+  @Test("of two keygen commands for one path, exactly one succeeds")
+  func concurrentKeygen() throws {
+    try project.expect(
+      """
+      for key in 1 2 3 4 5; do
+        for run in 1 2; do helix-infra secrets keygen -o $key.key >>../$key.public 2>/dev/null & done; wait
+        test "$(wc -l <../$key.public)" = 1; grep -qFf ../$key.public $key.key
+      done
+      """, 0, "")
+  }
+
+  @Test("secrets check accepts a sample kubeconfig")
+  func sampleKubeconfig() throws {
+    try project.expect(
+      #"printf 'kind: Config\ncurrent-context: a\nusers: [{user: {token: REPLACE_WITH_YOUR_OWN_TOKEN}}]' >x; helix-infra secrets check"#,
+      0, "")
+  }
+
+  @Test(
+    "a domain in its name or a script in a value does not make a file a sample",
+    arguments: [
+      ("db.example.com", "password: my-correct-horse"),
+      ("a", "{ password: hunter2, run: 'echo ${HOME}' }"),
+    ])
+  func realSecret(name: String, content: String) throws {
+    try project.scratch.write("\(content)\n", to: "project/secrets/\(name).sops.yaml")
+    try project.expect("git add -f secrets; helix-infra secrets check", 1, "secrets encrypt")
+  }
+
   @Test("a saved plan does not replace a tracked file")
   func trackedFile() throws {
     try project.expect(
@@ -43,6 +72,14 @@ struct SecretLeakTests {
       ),
       (
         #"printf 'kind: Config\ncurrent-context: a\nusers: [{user: {token: %030d}}]' 0 >x"#,
+        "kubeconfig"
+      ),
+      (
+        #"printf 'kind: Config\ncurrent-context: a\nusers: [{user: {token: kubeconfig-u-a:%020d}}]' 0 >x"#,
+        "kubeconfig"
+      ),
+      (
+        #"printf 'kind: Config\ncurrent-context: a\nusers: [{user: {username: a, password: h%d}}]' 2 >x"#,
         "kubeconfig"
       ),
       (#"printf '%016d\355\332\014\355' 0 >x; truncate -s 20M x"#, "snapshot"),
@@ -66,8 +103,8 @@ struct SecretLeakTests {
       ("helix-infra secrets keygen -o $key", "contains a private key"),
       ("helix-infra plan --$key", "‹private key›"),
       (
-        "echo \"  identity: $key\" >>inventory/cluster.yaml; helix-infra secrets doctor",
-        "‹private key›"
+        "echo \"  identity: $key\" >>inventory/cluster.yaml; helix-infra validate",
+        "secrets.identity contains a private key"
       ),
       ("HELIX_FINGERPRINT_KEY_FILE=$(printf %064d 0) helix-infra plan", "contains a key"),
     ])
@@ -116,8 +153,9 @@ struct SecretLeakTests {
     arguments: [
       "db_pwd=canary", "dbPass=canary", "password_db2=canary", "secret_key_base=canary",
       "encryption_key=canary",
-      "k3s_token_value=canary", #"{"secrets": {"db": "canary"}}"#,
+      "k3s_token_value=canary", "v=user:canary@tcp(db:3306)/k3s", #"{"secrets": {"db": "canary"}}"#,
       "v=https://h/x?token=canary0canary0", #"{"passwords": {"user": "canary"}}"#,
+      #"{"user_password": "{{ \"canary\" | length }}"}"#,
     ])
   func credentialName(argument: String) throws {
     try project.expect(
@@ -127,17 +165,35 @@ struct SecretLeakTests {
 
   @Test(
     "a variable that only describes a credential stays in a saved plan",
-    arguments: ["pull_secret=regcred", "registry_auth=basic", "token_file=/a"])
+    arguments: [
+      "pull_secret=regcred", "registry_auth=basic", "token_file=/a", "image=app:1@sha256:0a",
+      "token={{d}}",
+    ])
   func ordinaryVariable(argument: String) throws {
     try project.expect(
       "\(Self.localPlay)plan -e db_password=a -e \(argument) --out next.plan; cat next.plan", 0,
       argument)
   }
 
-  @Test("the rest of an unquoted password is not printed")
-  func passwordWithSpace() throws {
+  @Test("a credential that is partly a template is refused, and the advised form hides it")
+  func partlyTemplate() throws {
     try project.expect(
-      "\(Self.localPlay)plan -e 'db_password=a canary'", 64, "after the value of db_password")
+      "\(Self.localPlay)plan -e 'db_password=canary{{ d }}'", 64,
+      "-e 'db_password={{ db_password_secret }}")
+    try project.expect(
+      """
+      \(Self.localPlay)plan -v -e db_password_secret=canary -e 'db_password={{ db_password_secret }}{{ d }}' --out next.plan
+      cat next.plan
+      """, 0, "‹secret")
+  }
+
+  @Test(
+    "no part of a malformed password is printed",
+    arguments: [
+      "db_password=a canary", "db_password: canary", "db_password:canary", "db_password =canary",
+    ])
+  func malformedPassword(argument: String) throws {
+    try project.expect("\(Self.localPlay)plan -e '\(argument)'", 64, "of the argument has no name")
   }
 
   @Test(
@@ -153,14 +209,17 @@ struct SecretLeakTests {
 
   @Test(
     "encryption refuses a value that it would change, and keeps all others",
-    arguments: ["012345", "0x1F", "1.10", "1e3", "1_000", "+7", "TRUE", "2024-01-01"])
+    arguments: [
+      "012345", "0x1F", "1.10", "1e3", "1_000", "+7", "TRUE", "2024-01-01", "no", "1:30",
+      "!!binary YQ==",
+    ])
   func respelledValue(value: String) throws {
     let encrypt = "helix-infra secrets encrypt -i secrets/a.sops.yaml"
     try project.expect(
-      "printf 'a: 1\\npin: \(value)\\n' >secrets/a.sops.yaml; \(encrypt)", 23, "a.sops.yaml:2:6")
+      "printf 'a: 1\\npin: \(value)\\n' >secrets/a.sops.yaml; \(encrypt)", 23, "a.sops.yaml:2:")
     try project.expect(
       """
-      printf 'a: 1.5\\nb: true\\npin: "\(value)"\\n' | tee ../plain >secrets/a.sops.yaml; \(encrypt)
+      printf 'a: 1.5\\nc: 10.0.0.1:80\\nb: true\\npin: "\(value)"\\n' | tee ../plain >secrets/a.sops.yaml; \(encrypt)
       helix-infra secrets decrypt secrets/a.sops.yaml | cmp - ../plain
       """, 0, "")
   }
@@ -187,6 +246,8 @@ struct SecretLeakTests {
       (#"^m/.*\.(ya?ml|json)$"#, #"^m/db/.*\.yaml$"#, true), (#"\.ya?ml$"#, #"s/.*\.yaml$"#, true),
       (#"k/.+\.sops\.ya?ml"#, #"k/a/.+\.sops\.ya?ml"#, true),
       (#"\.yaml$"#, #"^a/.*\.ya?ml$"#, false),
+      (#"^a/[^_].*$"#, #"^a/.+$"#, false), (#"^a/[^x]*$"#, #"^a/.*$"#, false),
+      (#"^[a-zA-Z0-9]+$"#, #"^\w+$"#, false),
       (#"^a/[^/]*$"#, #"^a/.*$"#, false), (#"^a/"#, #"a/.*"#, false),
     ])
   func unreachableRule(first: String, second: String, isReported: Bool) throws {

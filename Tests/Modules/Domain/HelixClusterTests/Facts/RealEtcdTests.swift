@@ -99,6 +99,21 @@ struct RealEtcdTests {
       "\(result.all)")
   }
 
+  @Test("the quorum check prints curl's message about a certificate that it cannot read")
+  func unreadableCertificate() throws {
+    let result = try runWithThreeMembers(
+      """
+      \(withTestPorts(ScriptLibrary.etcdMembers.description))
+      \(withTestPorts(ScriptLibrary.etcdQuorum.description))
+      helix_members() { false; }
+      helix_data=/nowhere
+      helix_quorum_allows_stop
+      """)
+    #expect(
+      result.output.contains("curl: (") && result.output.contains("/nowhere/server/tls/etcd/"),
+      "\(result.all)")
+  }
+
   @Test(
     "the member removal, alarm, token lookup and defragmentation scripts work with etcd"
   )
@@ -198,7 +213,8 @@ struct RealEtcdTests {
   }
 
   private func withTestPorts(_ script: String) -> String {
-    script.replacing("2382 2379", with: "$clients").replacing("2381", with: "$metrics")
+    script.replacing("2382 2379", with: "$clients").replacing("2381", with: "$metrics").replacing(
+      ":2379/", with: ":${clients#* }/")
   }
 
   /// Runs a script against three etcd members with k3s-style names for the nodes a, b and c.

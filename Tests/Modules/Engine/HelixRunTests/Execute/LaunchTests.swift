@@ -252,6 +252,27 @@ struct LaunchTests {
     #expect(try scratch.textIfPresent(of: "count") == "x\nx\n")
   }
 
+  @Test("restarts a background step that a shutdown stopped before the reboot")
+  func orderlyReboot() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try FakeHost("web-1", in: scratch)
+    let script = """
+      echo x >>\(scratch.file("count"))
+      [ ! -e \(scratch.file("stopping")) ] || exit 0
+      read -r _ _ _ runner _ </proc/$PPID/stat
+      kill -9 "$runner"
+      """
+    try machine.writeFile(
+      "#!/bin/sh\n[ \"$1\" = is-system-running ] || exit 1\necho stopping | tee \(scratch.file("stopping"))\n",
+      in: "bin/systemctl", mode: "0755")
+    let run = run(machine)
+    let performing = Task { try await run.perform(launchInstruction(script)) }
+    #expect(await eventually { (try? scratch.textIfPresent(of: "stopping")) == "stopping\n" })
+    try machine.simulateBoot("boot-2", uptime: 20)
+    try await performing.value
+    #expect(try scratch.textIfPresent(of: "count") == "x\nx\n")
+  }
+
   @Test("fails if the step is killed on the host")
   func killedOnHost() async throws {
     let scratch = try ScratchFolder()

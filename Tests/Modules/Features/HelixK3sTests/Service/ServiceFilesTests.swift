@@ -121,6 +121,17 @@ struct ServiceFilesTests {
     #expect(warnings == ["the change to /etc/a cannot be rolled back"])
   }
 
+  @Test(
+    "a registries.yaml with our header is kept if a task declares it",
+    arguments: [("/etc/rancher/k3s/registries.yaml", false), ("/etc/a", true)])
+  func registriesOfTask(path: String, isDeleted: Bool) throws {
+    var scenario = try K3sScenario("server master-1 server")
+    scenario.answers["master-1/k3s-state"] =
+      try K3sScenario.profile("server", "k3s-state") + "own-registries\n"
+    let changes = try plan(scenario, after: Copy(path: path, field: "mode")).pendingChanges
+    #expect(changes.contains { $0.action == .delete } == isDeleted)
+  }
+
   private func plan(_ scenario: K3sScenario, after task: Copy) throws -> Plan {
     let cluster = scenario.cluster
     let observation = try cluster.observation { scenario.answers["\($0)/\($1.rawValue)"] }
