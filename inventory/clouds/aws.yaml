@@ -1,6 +1,5 @@
 # The bucket for etcd snapshots, and a failover target for when the primary site is unavailable.
 # This file takes effect when "task setup:clouds" has moved it next to cluster.yaml.
-version: 2
 account: "123456789012"
 region: eu-central-1
 authorized-keys: ["ssh-ed25519 AAAA…"]   # your public SSH keys

@@ -59,7 +59,6 @@ k3s:
     etcd-s3-secret-key: { secret: s3-secret-key }
 END
   cat >inventory/aws.yaml <<END
-version: 2
 account: "$account"
 region: $region
 authorized-keys: ["$(<secrets/ssh-key.pub)"]

@@ -14,7 +14,7 @@ extension Failover {
         Diagnostic(
           "failover is not set up",
           reason:
-            "it needs an ec2 or eks target and \"version: 2\" in aws.yaml, and snapshots in S3",
+            "it needs an ec2 or eks target in aws.yaml, and snapshots in S3",
           remedy: "see docs/guides/failover-targets.md"))
     }
     let survey = try await SiteSurvey(home, file)

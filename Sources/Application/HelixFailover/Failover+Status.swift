@@ -45,10 +45,6 @@ extension Failover {
         }
       case .failure(let problem): problems.append(problem)
       }
-    } else if let target = targets.first(where: \.target.isSite),
-      home.inventory.aws?.version == 1
-    {
-      problems.append(Failover.versionRequiredError(target))
     }
     if let record { ui.show(.activeSite(record)) }
     let shared = problems

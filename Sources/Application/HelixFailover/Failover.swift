@@ -45,22 +45,12 @@ package struct Failover: TargetFailover {
     self.home = home
     self.target = target
     snapshots = try SiteSnapshots(home)
-    guard let file = try ClusterRecordFile(home.inventory, home.secrets) else {
-      throw Diagnostics(Self.versionRequiredError(target))
-    }
-    self.file = file
+    file = ClusterRecordFile(
+      bucket: snapshots.bucket, secrets: home.secrets, cluster: snapshots.cluster.name.value,
+      targets: home.inventory.siteTargets.map(\.site))
     self.choices = choices
     self.ui = ui
     try file.requireSupportedCLI()
-  }
-
-  static func versionRequiredError(_ target: FailoverTarget) -> Diagnostic {
-    Diagnostic(
-      "failover requires \"version: 2\" in aws.yaml",
-      reason:
-        "without it, an older helix-infra could move the cluster without updating the cluster record",
-      remedy: "upgrade helix-infra for all operators, then add \"version: 2\" to aws.yaml",
-      at: target.target.name.location)
   }
 
   static func primaryInventoryRequiredError(_ site: String, _ path: String) -> Diagnostic {

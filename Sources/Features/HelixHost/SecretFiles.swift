@@ -32,7 +32,7 @@ package enum SecretFiles {
     }
   }
 
-  /// Detects and records untracked files that contain secrets, such as files written by an earlier helix-infra version
+  /// Detects and records untracked files that contain secrets, such as files written by version 0.1
   /// or another tool.
   ///
   /// Only lines that appear in no task's plaintext content are searched for secrets. A file with such a line already
@@ -94,7 +94,7 @@ package enum SecretFiles {
     return "\(ResourceAddress(host: call.host, kind: "file", name: dest))\tcontent"
   }
 
-  /// Returns whether an older version of helix-infra may have written a secret to the file.
+  /// Returns whether version 0.1, which recorded no secrets, may have written one to the file.
   ///
   /// `AppliedState` replaces secrets with their names before hashing content. If the recorded hash matches neither the
   /// file's current content nor its desired content, the file probably contains a secret. A file that has changed both

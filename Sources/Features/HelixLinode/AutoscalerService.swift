@@ -125,7 +125,7 @@ package struct AutoscalerService: Resource {
         set -e
         systemctl daemon-reload
         systemctl enable --quiet \(Self.socket) \(Self.unit)
-        # An older release listens itself, where the socket is to be.
+        # The unit of an early build of version 0.1 listens on the port of the socket.
         systemctl stop \(Self.unit) 2>/dev/null
         systemctl start \(Self.socket) \(Self.unit)
         """)

@@ -25,7 +25,7 @@ extension LinodePool {
 
   /// Returns a warning if a `node-label` item contains a comma and the pool already has machines.
   ///
-  /// Those machines may have been created without splitting the item into separate labels. The template digest does not
+  /// Version 0.1 created machines without splitting the item into separate labels. The template digest does not
   /// show this, and a machine's config cannot be read or corrected.
   func commaInLabelWarning(_ template: PoolTemplate, _ machines: [LinodeMachine])
     -> Diagnostic?
@@ -36,7 +36,7 @@ extension LinodePool {
     else { return nil }
     return Diagnostic(
       "a node-label of pool \(name) has a comma",
-      reason: "a machine that an earlier version created starts no pod network after a reboot",
+      reason: "a machine that version 0.1 created starts no pod network after a reboot",
       remedy: "write one label per item in cluster.yaml; the next apply then replaces the machines,"
         + " which deletes their local volumes, so move that data first",
       at: pool.name.location, severity: .warning)

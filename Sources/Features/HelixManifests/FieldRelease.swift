@@ -8,8 +8,8 @@ import HelixSpec
 ///
 /// The API keeps a field as long as any manager owns it, so Flux could otherwise never delete one.
 /// See docs/design/secrets-and-manifests.md#handover-to-flux.
-/// A phase's gate releases its objects. This resource is planned if that was interrupted, or if an earlier version of
-/// helix-infra ended the phase.
+/// A phase's gate releases its objects. This resource is planned if that was interrupted, or if version 0.1
+/// ended the phase.
 struct FieldRelease: Resource {
   let record: AppliedObjectsConfigMap
 

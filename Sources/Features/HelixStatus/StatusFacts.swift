@@ -195,7 +195,7 @@ package struct StatusQuery: Sendable {
     activeTarget = inventory.target
     targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }
     readsActiveSite =
-      !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
+      !targets.isEmpty && inventory.target == nil
   }
 
   var pools: [LinodeSpec.Pool] { linode?.pools ?? [] }

@@ -43,8 +43,6 @@ struct PlayReader {
       scope.extraVariables[name] ?? entry.variables[name] ?? entry.mapping["vars"]?.mapping?[name]
   }
 
-  var warnings: [Diagnostic] { renderer.warnings }
-
   /// Returns the play, or records errors and returns nil if neither engine can run it.
   ///
   /// `afterOthers` is true if an earlier play was delegated. An undefined variable then delegates this play too,

@@ -78,7 +78,6 @@ package struct PlaybookReader: Sendable {
         let isDelegated = playCalls.contains(where: \.isDelegated)
         guard let play = reading.playCall(afterOthers: isDelegated) else { continue }
         playCalls.append(play)
-        if !play.isDelegated { warnings += reading.warnings }
         seen[folder]?.hosts.formUnion(play.hosts)
         context.mayCreateGroups = context.mayCreateGroups || entry.mayCreateGroups
         if play.isDelegated, noted.insert(folder).inserted {

@@ -17,10 +17,6 @@ package struct Template: Sendable {
   let parts: [Part]
   /// The variables that the template references.
   let variables: Set<String>
-  /// Warnings about unmatched tags.
-  ///
-  /// Unmatched tags are not errors, because released versions accept them.
-  let warnings: [Diagnostic]
   /// The number of trailing newlines, all of which Ansible preserves.
   private let trailingNewlineCount: Int
 
@@ -36,7 +32,6 @@ package struct Template: Sendable {
     // Keep text without template syntax unchanged, including CR LF. Ansible does not pass such text to Jinja2.
     guard TemplatedNode.mayBeTemplate(text) || text.hasPrefix("#jinja2:") else {
       (self.parts, variables, trailingNewlineCount) = ([.text(text)], [], 0)
-      warnings = []
       return
     }
     // Jinja2 drops one trailing newline; `restoringTrailingNewlines` restores it.
@@ -60,13 +55,6 @@ package struct Template: Sendable {
       throw Diagnostics(errors.map { source.diagnostic($0, at: whole) })
     }
     self.parts = parts
-    warnings = scanner.skippedTags.map { (tag: (name: String, span: Span)) -> Diagnostic in
-      Diagnostic(
-        "\"{% \(tag.name) %}\" has no opening statement",
-        reason: "helix-infra ignores the tag, but Ansible rejects the template",
-        remedy: "remove the tag, or add its opening statement",
-        at: source.location(of: tag.span), severity: .warning)
-    }
     // If the template has no output, do not restore trailing newlines, because Ansible evaluates such a template to
     // None.
     trailingNewlineCount = parts.isEmpty ? 0 : scalars.reversed().prefix { $0 == "\n" }.count

@@ -105,7 +105,7 @@ extension EndToEndTests {
           "number" : \(generation),
           "place" : "\(place)",
           "stage" : "serving",
-          "version" : 1
+          "version" : 2
         }
         """, to: "record.json")
       _ = try site.aws(

@@ -47,17 +47,9 @@ package struct GPGProgram: Sendable {
   private func run(_ arguments: [String], _ input: [UInt8]) throws(PGPProblem) -> [UInt8] {
     guard input.count <= Self.maxLength else { throw .tooLong }
     let lines = environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-    func command(_ name: String) -> Program {
-      Program(
-        [name] + arguments, environment: lines, input: .bytes(input), outputLimit: Self.maxLength)
-    }
-    // If `SOPS_GPG_EXEC` is not an absolute path and cannot be run, fall back to `gpg`. Earlier releases ignored such
-    // values, and those setups must keep working.
-    let hasFallback: Bool = program != "gpg" && !program.hasPrefix("/")
-    guard
-      var result = (try? command(program).run())
-        ?? (hasFallback ? (try? command("gpg").run()) : nil)
-    else { throw .cannotStart(program: program) }
+    let command = Program(
+      [program] + arguments, environment: lines, input: .bytes(input), outputLimit: Self.maxLength)
+    guard var result = try? command.run() else { throw .cannotStart(program: program) }
     guard result.status == 0 else {
       result.output.wipe()
       let errorLines = String(decoding: result.errors, as: UTF8.self).split(separator: "\n")

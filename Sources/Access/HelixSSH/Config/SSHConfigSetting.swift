@@ -56,8 +56,9 @@ struct SSHConfigSetting {
       )
     case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try hostKeyChecking())
     case .batchMode:
-      // Accept any value, for compatibility with earlier helix-infra versions.
-      return set(\.batchMode, line.words.first.flatMap { SSHConfigValue.flag($0.value) } ?? true)
+      return set(
+        \.batchMode,
+        try parsedArgument(SSHConfigValue.flag, "is not a valid value", "expected yes or no"))
     case .identity:
       let identity = SSHOptions.Identity(
         path: try singleArgument(), isRequired: origin == .argument)

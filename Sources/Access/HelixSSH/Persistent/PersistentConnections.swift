@@ -15,11 +15,6 @@ package struct PersistentConnection: Hashable, Sendable {
 
 /// The private directory with the control sockets of a user's persistent connections.
 package struct PersistentConnections: Sendable {
-  /// The request that stops a connection daemon left running by an earlier release.
-  ///
-  /// The bytes are the frame's length, type and request number. The daemon accepts the request without a greeting.
-  private static let stopDaemonRequest: [UInt8] = [0, 0, 0, 5, 7, 0, 0, 0, 1]
-
   let environment: OpenSSHEnvironment
 
   /// The connections of the current user.
@@ -31,32 +26,30 @@ package struct PersistentConnections: Sendable {
   ///
   /// - Throws: a `Diagnostic` when the directory is not private.
   package func list() async throws -> [PersistentConnection] {
-    let paths = try await paths(ending: PersistentMaster.recordSuffix)
+    let paths = try await recordPaths()
     let all = await blocking { paths.compactMap { PersistentMaster(recordPath: $0).connection } }
     return all.sorted { ($0.host, $0.target) < ($1.host, $1.target) }
   }
 
-  /// Closes all persistent connections, and stops any connection daemon from an earlier release.
+  /// Closes all persistent connections.
   ///
   /// - Throws: a `Diagnostic` when the directory is not private.
   package func closeAll() async throws {
-    let masters = try await paths(ending: PersistentMaster.recordSuffix)
-    let daemons = try await paths(ending: ".sock")
+    let masters = try await recordPaths()
     await withTaskGroup(of: Void.self) { group in
       for recordPath in masters {
         group.addTask { await PersistentMaster(recordPath: recordPath).remove() }
       }
-      for socket in daemons {
-        group.addTask { await ControlSocket.stopListener(at: socket, with: Self.stopDaemonRequest) }
-      }
     }
   }
 
-  private func paths(ending suffix: String) async throws -> [String] {
+  private func recordPaths() async throws -> [String] {
     try await blocking {
       Result {
         let directory = directory
-        let names = LocalFile.names(in: directory).filter { $0.hasSuffix(suffix) }
+        let names = LocalFile.names(in: directory).filter {
+          $0.hasSuffix(PersistentMaster.recordSuffix)
+        }
         if !names.isEmpty { try Self.requirePrivate(directory) }
         return names.map { "\(directory)/\($0)" }
       }

@@ -42,7 +42,7 @@ struct PersistentMaster: Sendable {
   ///
   /// If other runs are using the master, their commands are terminated too.
   func stop() async {
-    await ControlSocket.stopListener(at: socket, with: ControlProtocol.terminateRequest())
+    await ControlSocket.stopListener(at: socket)
   }
 
   /// Stops the master and removes its files.
@@ -81,11 +81,11 @@ extension ControlSocket {
   /// Sends a stop request to a socket and waits for the listener to disconnect.
   ///
   /// Does nothing if no process is listening.
-  static func stopListener(at path: String, with request: [UInt8]) async {
+  static func stopListener(at path: String) async {
     await blocking {
       guard let socket = ControlSocket(path) else { return }
       defer { socket.close() }
-      guard socket.send(request, streams: []) else { return }
+      guard socket.send(ControlProtocol.terminateRequest(), streams: []) else { return }
       // Wait for the hangup without reading replies. `poll` reports POLLHUP even if no events are requested.
       var hangup = pollfd(fd: socket.descriptor, events: 0, revents: 0)
       while poll(&hangup, 1, stopTimeoutMilliseconds) < 0, errno == EINTR {}

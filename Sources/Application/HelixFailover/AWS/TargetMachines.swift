@@ -4,7 +4,7 @@ import HelixPlan
 
 /// The legacy failover state of a target.
 ///
-/// Before the cluster record was introduced, helix-infra stored this state in a tag on the target's server group.
+/// Before the cluster record, early builds of version 0.1 stored this state in a tag on the target's server group.
 package enum TargetStage: Sendable, Hashable {
   /// A failover was in progress, and the primary site still had the current data.
   case starting
@@ -49,7 +49,7 @@ package struct TargetMachine: Sendable, Hashable {
   /// The error if AWS denied access to the machine's console output.
   var consoleDenial: Diagnostic?
   var zone = ""
-  /// Whether a helix-infra version with the earlier inheritance rules has set up the machine.
+  /// Whether version 0.1, which had other inheritance rules, has set up the machine.
   ///
   /// See docs/design/failover.md#settings-at-a-target.
   var hasLegacySettings = false

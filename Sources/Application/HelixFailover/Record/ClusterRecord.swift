@@ -5,9 +5,9 @@ package import HelixPlan
 ///
 /// It is stored in S3, next to the snapshots.
 package struct ClusterRecord: Hashable, Sendable, Codable {
-  /// The newest format version.
+  /// The format version that is written; increase it for any change that older versions of helix-infra would misread.
   ///
-  /// Increase it for any change that older versions of helix-infra would misread.
+  /// Format 1 has the same keys, without `restore`.
   package static let currentVersion = 2
 
   package enum Stage: String, Hashable, Sendable, Codable {
@@ -60,11 +60,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     case selected
   }
 
-  /// The format version of this record.
-  ///
-  /// It is 2 only during a volume restore, so that older versions of helix-infra reject the record instead of skipping
-  /// the restore.
-  package private(set) var version = 1
+  package internal(set) var version: Int = currentVersion
   package var cluster: String
   /// The hash of the cluster's first CA, which identifies its pool machines if no server is reachable.
   private(set) var caHash: String?
@@ -95,13 +91,11 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var isHookPending: Bool?
   /// The snapshot that was last selected for a restore.
   package var snapshot: Snapshot?
-  package var restore: Restore? {
-    didSet { version = restore == nil ? 1 : Self.currentVersion }
-  }
+  package var restore: Restore?
   /// The state of each target's disks.
   ///
-  /// Disks without an entry count as the only copy of their data, because a repair or an older version of helix-infra
-  /// drops the entries.
+  /// Disks without an entry count as the only copy of their data, because version 0.1 wrote none, and a repair drops
+  /// them.
   private var disks: [SiteName: DiskState]?
   package var primaryData: PrimaryDataState?
   /// The target that is running a drill, if any.

@@ -64,15 +64,16 @@ struct ClusterRecordFile: ClusterRecordStore {
     return Self.decode(body, version: version)
   }
 
-  /// Decodes a stored record.
+  /// Decodes a stored record, and migrates it to the current format.
   ///
   /// The format version is checked first, because a newer format may have different fields.
-  private static func decode(_ body: Data, version: String) -> Content {
+  static func decode(_ body: Data, version: String) -> Content {
     struct Format: Decodable { let version: Int }
     do {
       let format = try JSONDecoder().decode(Format.self, from: body).version
       guard format <= ClusterRecord.currentVersion else { return .newerFormat(format) }
-      let record = try JSONDecoder().decode(ClusterRecord.self, from: body)
+      var record = try JSONDecoder().decode(ClusterRecord.self, from: body)
+      record.version = ClusterRecord.currentVersion
       return .record(StoredRecord(record, version: version))
     } catch {
       return .undecodable(reason: "\(error)", version: version)
@@ -133,7 +134,7 @@ struct ClusterRecordFile: ClusterRecordStore {
     return keys.compactMap { key in
       if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
       // Count a snapshot in the cluster record's directory as generation 0. The snapshot proves that a record existed,
-      // even if an older helix-infra wrote no markers.
+      // even if an early build of version 0.1 wrote no markers.
       return EtcdSnapshot.time(inName: key) == nil || key.dropFirst(directory.count).contains("/")
         ? nil : 0
     }.max()
@@ -222,7 +223,7 @@ extension ClusterRecordFile {
   /// Returns nil if the inventory is not configured for failovers with a cluster record.
   init?(_ inventory: Inventory, _ secrets: any SecretStore) throws(Diagnostics) {
     let targets = inventory.siteTargets.map(\.site)
-    guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster, !targets.isEmpty,
+    guard let spec = inventory.cluster, !targets.isEmpty,
       let bucket = try SnapshotBucket(spec, inventory)
     else { return nil }
     self.init(bucket: bucket, secrets: secrets, cluster: spec.name.value, targets: targets)

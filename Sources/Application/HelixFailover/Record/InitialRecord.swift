@@ -1,7 +1,7 @@
 import HelixCluster
 
 extension ClusterRecord {
-  /// Creates the first record from the legacy target tags and the state of the primary site.
+  /// Creates the first record from the target tags of version 0.1 and the state of the primary site.
   ///
   /// Returns nil if they indicate more than one active site.
   init?(cluster: String, _ targets: [SiteName: TargetMachines], homeServes: Bool, folder: String) {

@@ -29,7 +29,7 @@ apply_patched() {
   balancers='^Service LoadBalancer[[:cntrl:]]'
   objects=$(select_objects -v "$locations|$balancers" &&
     patch_objects "$locations" "$location_patch" && patch_objects "$balancers" "$balancer_patch") || return
-  # Released versions used the default field manager; another one could not remove the keys that they applied.
+  # Version 0.1 used the default field manager; another one could not remove the keys that they applied.
   printf '%s\n' "$objects" | helix_kubectl apply --server-side --force-conflicts -f -
 }
 

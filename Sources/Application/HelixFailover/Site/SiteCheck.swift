@@ -123,7 +123,7 @@ extension SiteCheck {
   static func resources(
     on hosts: [HostName], in inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
-    guard let spec = inventory.cluster, let aws = inventory.aws, aws.version >= 2,
+    guard let spec = inventory.cluster, let aws = inventory.aws,
       aws.targets.contains(where: \.isSite),
       let bucket = try SnapshotBucket(spec, inventory), bucket.hasKeys
     else { return [] }

@@ -48,13 +48,10 @@ struct FailoverStatusCommand: AsyncParsableCommand {
   var name: String?
 
   @OptionGroup var cluster: ClusterOptions
-  /// Released versions accepted these options, although a status applies nothing.
-  @OptionGroup(visibility: .private) var unused: RunOptions
-  @OptionGroup(visibility: .private) var filters: FilterOptions
 
   func run() async throws {
-    var options = ApplyOptions()
-    (options.cluster, options.run) = (cluster, unused)
+    var options: ApplyOptions = try ApplyOptions.parse([])
+    options.cluster = cluster
     try await options.withInterface { [options] ui in
       try await Failover.status(of: name.map { SiteName($0) }, options.settings(), ui)
     }

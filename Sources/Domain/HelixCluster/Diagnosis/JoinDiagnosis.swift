@@ -23,7 +23,7 @@ package enum JoinDiagnosis {
   private static let script =
     "\(ScriptLibrary.hostSettings)\n\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence"
 
-  /// The crash loop marker that older versions wrote to saved plans and to rollback records on hosts.
+  /// The crash loop marker that early builds of version 0.1 wrote to saved plans and to rollback records on hosts.
   private static let legacyMarker = "helix-infra: k3s has ended again and again"
 
   private static let hostPlaceholder = TimeoutDiagnosis.KnownError.hostPlaceholder

@@ -5,7 +5,7 @@ import HelixPlan
 package struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertible {
   /// The header line that marks the mode and owner of config.yaml as preserved.
   ///
-  /// If the line is missing, a mode of 0600 is assumed to come from an earlier helix-infra version.
+  /// If the line is missing, a mode of 0600 is assumed to come from version 0.1.
   package static let preservedModeHeader = "# helix-infra keeps the mode and owner of this file."
 
   package let mode: String

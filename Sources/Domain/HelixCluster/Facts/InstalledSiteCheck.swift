@@ -11,7 +11,7 @@ package struct InstalledSiteCheck: Sendable, Hashable {
   package var canSignS3Requests: Bool
   /// The highest generation of the cluster record that the server has seen.
   package var generation: Int?
-  /// Whether the installed script is an old version, which acts even if the cluster record is missing or outdated.
+  /// Whether the installed script is that of an early build of version 0.1, which acts even if the cluster record is missing or outdated.
   package var isOutdated: Bool
 
   // Before 7.87 curl does not sign the headers that S3 requires (curl's CHANGES, aws_sigv4).

@@ -5,7 +5,7 @@ package struct RolledBackChange: Sendable, Hashable {
   package let digest: String
   /// The cause of the rollback: a known error pattern from the k3s log, or else the failed check.
   ///
-  /// It may be empty in records written by older versions.
+  /// It may be empty in records written by version 0.1.
   package let error: String
 
   init?(_ line: String) {

@@ -13,7 +13,7 @@ package enum K3sConfigReader {
       try? YAMLReader.readManifests(text, file: "config.yaml").documents, scalar: argumentText)
   }
 
-  /// Parses the entries with Ansible's rules for scalars, as earlier versions of the `init` command did.
+  /// Parses the entries with Ansible's rules for scalars, as `init` of version 0.1 did.
   package static func legacyEntries(_ text: String) -> K3sSettings? {
     entries(try? YAMLReader.read(text, file: "config.yaml", keepingTimes: true)) { node, _ in
       switch node.value {

@@ -43,7 +43,7 @@ extension EffectiveSettings {
     let keys = Set(before.values.keys).union(after.values.keys)
     for key in keys.subtracting(uncomparedKeys(for: wanted)).sorted() {
       // Skip undeclared keys that `init` may have omitted: unknown keys, which servers ignore, and flags that
-      // earlier versions did not know.
+      // version 0.2 did not know.
       let isTooNew =
         K3sFlags.firstRelease(with: key, after: version, onAgents: role == .agent) != nil
       if wanted[key] == nil, K3sFlags[key]?.wasUnknown != false || isTooNew { continue }

@@ -80,7 +80,7 @@ package struct NodeSettings {
 extension NodeSettings {
   /// The keys whose file modes are declared in octal but installed in decimal.
   ///
-  /// Earlier versions converted modes to decimal if they came from variables.
+  /// Early builds of version 0.1 converted modes to decimal if they came from variables.
   private var keysWithDecimalModes: [String] {
     declaredSettings.values.compactMap { key, value in
       let decimal = value.texts.map { text in
@@ -154,7 +154,7 @@ extension NodeSettings {
     return matchesPodIPFamily(address) ? address : nil
   }
 
-  /// Whether the node is down because an earlier version added a `node-ip` that k3s rejects.
+  /// Whether the node is down because an early build of version 0.1 added a `node-ip` that k3s rejects.
   private func preventsStart(_ current: K3sConfigValue) -> Bool {
     current.items == [node.member.address] && !matchesPodIPFamily(node.member.address)
       && !state.unit(node.role).isActive

@@ -85,7 +85,6 @@ struct VirtualIP: Resource {
 
   private func changeReason(_ state: VirtualIPState, config: String) -> String {
     guard state.isActive else { return "keepalived is not running for virtual IP \(ipAddress)" }
-    if state.hasLegacyCheck { return "this version of helix-infra has a new health check" }
     return state.config == config ? "health check differs" : "keepalived configuration differs"
   }
 

@@ -49,15 +49,6 @@ struct VirtualIPState: Sendable, Hashable {
     hasVirtualIP && (sourceAddress.isEmpty || config.contains("unicast_src_ip \(virtualIP)\n"))
   }
 
-  /// Whether the installed health check is the legacy script, which accepted any HTTP response.
-  var hasLegacyCheck: Bool {
-    healthCheckScript.replacing(" --noproxy '*'", with: "") == """
-      #!/bin/sh
-      exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
-
-      """
-  }
-
   static func fact(_ address: String) -> Fact<VirtualIPState> {
     Fact<VirtualIPState>(
       "shared-address:\(address)",

@@ -1,7 +1,7 @@
 import HelixCluster
 import HelixModel
 
-/// The settings that earlier versions of `init` imported incorrectly.
+/// The settings that `init` of version 0.1 imported incorrectly.
 ///
 /// Those versions parsed values such as `y`, `~` and `1.10` differently from k3s. The user did not choose the imported
 /// values, so they do not trigger a restart of an adopted node.

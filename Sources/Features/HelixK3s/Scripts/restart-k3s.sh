@@ -191,7 +191,7 @@ if ! flock -n 9; then
   echo 'waiting for an earlier run to finish restarting k3s'
   flock 9
   repeat_outcome 81
-  # The scripts of older versions record no outcome.
+  # The scripts of version 0.1 record no outcome.
   now=$(cat "$rolled_back" 2>/dev/null || :)
   [ -z "$now" ] || [ "$now" = "$before" ] || exit 81
   waited=true

@@ -23,7 +23,7 @@ log_failure() {
 # A full disk must not prevent the rollback.
 save_failure() { helix_write_atomically "$pending_failure" "$(printf '%s\n' "$reason" "$failure")" || :; }
 
-# Older versions of helix-infra saved no failure.
+# Version 0.1 saved no failure.
 load_failure() {
   failure='the node failed its health check in an earlier run'
   [ -s "$pending_failure" ] || return 0

@@ -34,7 +34,7 @@ activate_staged_files() {
   for file in $files; do
     [ ! -e "$file.next" ] || label "$file.next" "$file"
   done
-  # Older versions of helix-infra logged only the k3s version that they had installed.
+  # Early builds of version 0.1 logged only the k3s version that they had installed.
   if grep -q '^v' "$rollback_log" 2>/dev/null && [ -x "$binary.prev" ]; then
     back_up "$binary.prev" "$binary.old"
     echo old "$binary" >"$rollback_log"

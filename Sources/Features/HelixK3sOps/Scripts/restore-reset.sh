@@ -38,7 +38,7 @@ fi
 if [ "$(cat "$helix_data/server/db/etcd/helix-restored" 2>/dev/null)" = "$marker" ]
 then
   rm -f "$unfinished" ${download:+"$download"}
-  # Earlier versions of helix-infra wrote no record.
+  # Early builds of version 0.1 wrote no record.
   helix_record_restore || exit 1
   echo 'an earlier run already restored the data'
   exit 0

@@ -13,7 +13,7 @@ umask 077
 exec 8<"$helix_data/server"
 flock 8
 
-# The authorities of an interrupted run are reused, unless they are already the current ones. Older versions did not
+# The authorities of an interrupted run are reused, unless they are already the current ones. Version 0.1 did not
 # sync them, so a power loss may have emptied them.
 if [ ! -e "$helix_data/server/rotate-ca/whole" ] || [ -n "$(find "$helix_data/server/rotate-ca/tls" -type f -size 0)" ] ||
   [ "$(helix_ca_hash <"$helix_data/server/rotate-ca/tls/server-ca.crt")" = "$(helix_ca_hash <"$helix_data/server/tls/server-ca.crt")" ]

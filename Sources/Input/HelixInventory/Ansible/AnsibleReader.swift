@@ -132,7 +132,6 @@ struct AnsibleReader {
         own + renderingProblems.map { attributedDiagnostic($0, at: host) }
       warnings += connection.warnings.map { attributedDiagnostic($0, at: host) }
     }
-    warnings += templates.warnings
   }
 
   // MARK: - The hosts file

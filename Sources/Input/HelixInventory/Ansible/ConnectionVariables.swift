@@ -59,8 +59,6 @@ struct ConnectionTemplates {
     renderer = Renderer(sources: reader)
   }
 
-  var warnings: [Diagnostic] { renderer.warnings }
-
   /// Returns a host's rendered variables and any rendering errors.
   ///
   /// The errors matter only if a command connects to the host.

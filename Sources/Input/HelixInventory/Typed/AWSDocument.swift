@@ -6,10 +6,7 @@ enum AWSDocument {
   static let schema = Schema.fields([
     .optional(
       "version", .integer(2...2),
-      "The format version of this file. Set it to 2 to enable failover. Older"
-        + " versions of helix-infra, which do not maintain the cluster record, then reject"
-        + " the file. If unset, failover is disabled."
-    ),
+      "The format version of this file. It can be omitted."),
     .optional(
       "account", .text(example: "\"123456789012\""),
       "The ID of the AWS account that helix-infra may change. Credentials for any"
@@ -268,7 +265,6 @@ enum AWSDocument {
       return target
     }
     var spec = AWSSpec(targets: targets, account: top.text("account"))
-    spec.version = top.integer("version") ?? 1
     spec.region = top.text("region")
     spec.authorizedKeys = top.texts("authorized-keys").map(\.value)
     spec.allowedNetworks = top.texts("allow").map(\.value)

@@ -34,7 +34,6 @@ struct ClusterChecks {
     let servers = checkingHosts ? selectHosts("servers") : nil
     let agents = checkingHosts ? selectHosts("agents") : nil
     if let servers { checkServers(servers, agents: agents ?? []) }
-    if let conflict = RolloutDocument.nameConflict(top) { problems.append(conflict) }
     if checkingHosts { problems += RolloutDocument.problems(top, in: inventory) }
     let nodes = (servers ?? []) + (agents ?? [])
     problems += NodeNameChecks.problems(of: nodes.uniqued().compactMap { hosts[$0] }, hostConfigs)
@@ -46,7 +45,6 @@ struct ClusterChecks {
       guard let config = hostConfigs[name] else { continue }
       configs.check(hostConfig: config, isServer: servers?.contains(name) == true)
     }
-    configs.checkServerConsistency(of: (servers ?? []).map { hostConfigs[$0] ?? Mapping() })
     var networks = NetworkChecks(
       k3s, serverOverrides: servers?.first.flatMap { hostConfigs[$0] },
       nodes: nodes.compactMap { hosts[$0] })

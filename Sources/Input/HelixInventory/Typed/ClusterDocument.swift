@@ -25,10 +25,6 @@ enum ClusterDocument {
       "rollout", RolloutDocument.schema,
       "Settings for rolling a change out to the nodes: the canary period, the"
         + " checks and the hooks."),
-    .deprecated(
-      "turns", RolloutDocument.deprecatedSchema,
-      "The old name of `rollout`. It has the hooks next to `watch` instead of under"
-        + " `hooks`. Setting both `turns` and `rollout` is an error."),
     .optional(
       "secrets", secrets,
       "The SOPS files that contain secrets, and the age identity that decrypts them."),

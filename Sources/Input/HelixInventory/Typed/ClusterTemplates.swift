@@ -20,8 +20,6 @@ struct ClusterTemplates {
     renderer = Renderer(sources: reader)
   }
 
-  var warnings: [Diagnostic] { renderer.warnings }
-
   mutating func rendered(_ document: YAMLNode) -> YAMLNode {
     let k3s = Fields(document)?.fields("k3s")
     let servers = hosts(k3s?.texts("servers") ?? [])

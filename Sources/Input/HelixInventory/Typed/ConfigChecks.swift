@@ -40,25 +40,6 @@ struct ConfigChecks {
     warnings = warnings.uniqued()
   }
 
-  /// Warns if `k3s_config` gives servers different values for a setting that must match on all servers.
-  mutating func checkServerConsistency(of hostConfigs: [Mapping]) {
-    for flag in K3sFlags.all where flag.sharing == .expected {
-      let common =
-        k3s.mappingOrEmpty("server-config")[flag.name] ?? k3s.mappingOrEmpty("config")[flag.name]
-      let values = hostConfigs.map {
-        ($0[flag.name] ?? common)?.value.templateText.lowercased() ?? flag.defaultValue
-      }
-      guard Set(values).count > 1, let entry = hostConfigs.compactMap({ $0.entry(flag.name) }).first
-      else { continue }
-      warnings.append(
-        Diagnostic(
-          "\"\(flag.name)\" must be the same on all servers",
-          reason: "a server with a different value cannot join the cluster",
-          remedy: "move it to k3s.server-config in cluster.yaml", at: entry.keyLocation,
-          severity: .warning))
-    }
-  }
-
   private mutating func check(_ entry: Mapping.Entry, in part: String) {
     let key = entry.flagName
     guard let flag = K3sFlags[key] else { return reportUnknownFlag(key, at: entry, in: part) }

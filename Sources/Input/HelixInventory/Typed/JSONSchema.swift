@@ -31,9 +31,6 @@ package struct JSONSchema: Sendable {
     value.map { and(JSONSchema(["default": $0])) } ?? self
   }
 
-  /// The schema, marked as deprecated.
-  var deprecated: JSONSchema { and(JSONSchema(["deprecated": .bool(true)])) }
-
   private var value: Value { Self.mapping(keywords) }
 
   private static func mapping(_ entries: [String: Value]) -> Value {

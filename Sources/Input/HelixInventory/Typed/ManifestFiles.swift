@@ -155,35 +155,14 @@ extension ManifestFiles {
     guard found.documents.contains(where: EncryptedManifests.isEncrypted) else { return nil }
     warnings += found.warnings
     return Source(
-      documents: found.documents.flatMap(items).map { preservingMetadataStrings(in: $0, at: []) },
+      documents: found.documents.flatMap(items),
       origin: .encryptedFile, secretNamesByCiphertext: found.secretNamesByCiphertext)
   }
 
   private mutating func parse(_ text: String, file: String) throws(Diagnostics) -> [YAMLNode] {
     let (documents, found) = try YAMLReader.readManifests(text, file: file)
     warnings += found
-    return documents.flatMap(items).map { preservingMetadataStrings(in: $0, at: []) }
-  }
-
-  /// Treats ambiguous values such as `y` or `1e3` as strings in names, labels and annotations.
-  ///
-  /// This preserves the behavior of earlier helix-infra versions.
-  private mutating func preservingMetadataStrings(in node: YAMLNode, at path: [String]) -> YAMLNode
-  {
-    let maps = [["metadata", "labels"], ["metadata", "annotations"]]
-    if let mapping = node.mapping, maps.contains(where: { $0.starts(with: path) }) {
-      let kept = mapping.mapValues { preservingMetadataStrings(in: $0.value, at: path + [$0.key]) }
-      return YAMLNode(.mapping(kept), at: node.location)
-    }
-    guard path.first == "metadata", let written = node.sourceText,
-      (try? YAMLReader.readOne(written, file: ""))?.text != nil
-    else { return node }
-    warnings.append(
-      Diagnostic(
-        "kubectl reads \(written) as \(node.value.typeName)",
-        reason: "helix-infra applies it as a string, but other tools reject this metadata",
-        remedy: "put the value in quotes", at: node.location, severity: .warning))
-    return YAMLNode(.text(written), at: node.location)
+    return documents.flatMap(items)
   }
 
   private func isKustomization(_ file: String) -> Bool {

@@ -78,10 +78,7 @@ enum ManifestsDocument {
   static func problems(_ part: Fields) -> [Diagnostic] {
     var problems: [Diagnostic] = []
     let phases = (part.mapping["phases"]?.list ?? []).compactMap(Fields.init)
-    // For backward compatibility, accept an empty `phases` key if there is no `files` key.
-    let hasPhases =
-      part["phases"] != nil || part.mapping["phases"] != nil && part.mapping["files"] == nil
-    if (part["files"] != nil) == hasPhases {
+    if (part["files"] != nil) == (part["phases"] != nil) {
       problems.append(
         Diagnostic(
           "manifests must set exactly one of \"files\" and \"phases\"",

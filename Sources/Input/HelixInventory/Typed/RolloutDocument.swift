@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// The schema, parser and checks for the `rollout` section of cluster.yaml, formerly named `turns`.
+/// The schema, parser and checks for the `rollout` section of cluster.yaml.
 enum RolloutDocument {
   static let schema = Schema.fields([
     watchField,
@@ -21,9 +21,6 @@ enum RolloutDocument {
         + " upgraded over SSH or rebooted. Each hook is one command or a list of commands,"
         + " and must be idempotent. A hook that fails stops the rollout."),
   ])
-
-  /// The schema of the deprecated `turns` section, in which hooks are not nested under `hooks`.
-  static let deprecatedSchema = Schema.fields([watchField] + hooks)
 
   /// The default timeout of a check, in seconds.
   private static let checkTimeout = 10
@@ -84,29 +81,21 @@ enum RolloutDocument {
     return .either(.list(of: command), command)
   }
 
-  /// Reads the `rollout` section, or its alias `turns`.
   static func spec(_ top: Fields, in hosts: Inventory) -> RolloutSpec {
     var spec = RolloutSpec()
-    spec.watchSeconds =
-      (top.fields("rollout") ?? top.fields("turns"))?.seconds("watch") ?? spec.watchSeconds
-    if let rollout = top.fields("rollout") {
-      spec.concurrency = rollout["concurrency"].flatMap(NodeCountSyntax.parse)
-      var defaults = HookCommand("")
-      defaults.place = .node
-      defaults.timeout = checkTimeout
-      spec.checks = commands(rollout, "checks", in: hosts, defaults: defaults)
-    }
-    guard let part = hookSections(top).first else { return spec }
+    guard let rollout = top.fields("rollout") else { return spec }
+    spec.watchSeconds = rollout.seconds("watch") ?? spec.watchSeconds
+    spec.concurrency = rollout["concurrency"].flatMap(NodeCountSyntax.parse)
+    var defaults = HookCommand("")
+    defaults.place = .node
+    defaults.timeout = checkTimeout
+    spec.checks = commands(rollout, "checks", in: hosts, defaults: defaults)
+    guard let part = rollout.fields("hooks") else { return spec }
     spec.before = commands(part, "before", in: hosts)
     spec.after = commands(part, "after", in: hosts)
     spec.beforeAll = commands(part, "before-all", in: hosts)
     spec.afterAll = commands(part, "after-all", in: hosts)
     return spec
-  }
-
-  /// Returns the mappings that contain hooks; a valid file has at most one.
-  private static func hookSections(_ top: Fields) -> [Fields] {
-    [top.fields("rollout")?.fields("hooks"), top.fields("turns")].compactMap(\.self)
   }
 
   private static func commands(
@@ -135,21 +124,12 @@ enum RolloutDocument {
     part[key].map { $0.list ?? [$0] } ?? []
   }
 
-  /// Returns an error if both `rollout` and `turns` are set; a key without a value counts as absent.
-  static func nameConflict(_ top: Fields) -> Diagnostic? {
-    guard let new = top.entry("rollout"), let old = top.entry("turns") else { return nil }
-    return Diagnostic(
-      "\"rollout\" and \"turns\" cannot both be set",
-      reason: "\"turns\" is the old name of \"rollout\", which is set at \(new.keyLocation)",
-      remedy: "move turns.watch to rollout.watch and the hooks to rollout.hooks, then remove turns",
-      at: old.keyLocation)
-  }
-
   /// Returns the errors in hooks and checks that the schema cannot detect.
   static func problems(_ top: Fields, in hosts: Inventory) -> [Diagnostic] {
-    let hooks = hookSections(top).flatMap { part in
-      ["before", "after", "before-all", "after-all"].flatMap { commandNodes(part, $0) }
-    }
+    let hooks: [YAMLNode] =
+      top.fields("rollout")?.fields("hooks").map { part in
+        Self.hooks.flatMap { commandNodes(part, $0.key) }
+      } ?? []
     let checks = top.fields("rollout").map { commandNodes($0, "checks") } ?? []
     return problems(hooks, of: "hook", in: hosts) + problems(checks, of: "check", in: hosts)
       + checks.prefix(1).compactMap { zeroWatchPeriodError($0, top) }

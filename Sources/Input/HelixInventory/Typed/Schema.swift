@@ -49,10 +49,6 @@ package indirect enum Schema: Sendable {
     package var documentation: String
     /// The default value, or nil if the key has no fixed default.
     var defaultValue: Value?
-    /// Whether the key is deprecated.
-    ///
-    /// A deprecated key still works, but is never suggested as a correction.
-    package var isDeprecated = false
     var hints = Hints()
 
     func with(_ hints: Hints) -> Field {
@@ -72,10 +68,6 @@ package indirect enum Schema: Sendable {
         key: key, schema: schema, isRequired: false, documentation: meaning, defaultValue: value)
     }
 
-    package static func deprecated(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
-      Field(key: key, schema: schema, isRequired: false, documentation: meaning, isDeprecated: true)
-    }
-
     /// The first sentence of the description, as a phrase for an error message.
     var summaryPhrase: String {
       let sentence = (documentation + " ").split(separator: ". ").first ?? ""
@@ -84,8 +76,7 @@ package indirect enum Schema: Sendable {
 
     /// The JSON Schema of the key's value, with its annotations.
     fileprivate var json: JSONSchema {
-      let json = schema.json.withDescription(documentation).defaulting(to: defaultValue)
-      return isDeprecated ? json.deprecated : json
+      schema.json.withDescription(documentation).defaulting(to: defaultValue)
     }
   }
 

@@ -79,7 +79,7 @@ struct SchemaValidator {
           Diagnostic(
             "unknown key \"\(entry.key)\" in \(name)",
             remedy: hints.unknownKeys[entry.key] ?? suggestion(
-              for: entry.key, among: fields.filter { !$0.isDeprecated }.map(\.key))
+              for: entry.key, among: fields.map(\.key))
               ?? "remove it",
             at: entry.keyLocation))
       }

@@ -44,7 +44,6 @@ struct TypedDocumentReader {
       let hostConfigs = checkingHosts ? templates.hostConfigs(document, at: target) : [:]
       let renderingProblems = templates.problems
       problems += renderingProblems
-      inventory.warnings += templates.warnings
       inventory.omittedSettings = templates.omittedSettings.uniqued()
       if var checks = ClusterChecks(document, in: inventory, hostConfigs: hostConfigs) {
         checks.check(checkingHosts: checkingHosts)

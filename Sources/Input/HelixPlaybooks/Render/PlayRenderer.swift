@@ -19,8 +19,6 @@ struct PlayRenderer {
 
   private var problems: ProblemCollector { context.problems }
 
-  var warnings: [Diagnostic] { renderer.warnings }
-
   /// Returns the rendered play, or nil if its variables, hosts or name are invalid.
   func playCall(of play: PlaySyntax) -> PlayCall? {
     guard let scope = scope(of: play), let (pattern, hosts) = hosts(of: play, in: scope),

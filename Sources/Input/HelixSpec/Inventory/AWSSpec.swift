@@ -190,10 +190,6 @@ package struct AWSSpec: Sendable {
     }
   }
 
-  /// The format version of aws.yaml.
-  ///
-  /// Only helix-infra versions that maintain the cluster record accept format version 2.
-  package var version = 1
   package var targets: [Target]
   /// The only AWS account that helix-infra may change; nil allows any account.
   package var account: Located<String>?

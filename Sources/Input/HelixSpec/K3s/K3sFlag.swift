@@ -22,8 +22,6 @@ package struct K3sFlag: Sendable {
   package enum ServerConsistency: Sendable {
     /// Different values are an error.
     case required
-    /// Different values cause only a warning, because earlier helix-infra versions accept them.
-    case expected
     /// Values may differ between servers.
     ///
     /// If all servers have the same value, that value is also applied to the servers of failover targets.
@@ -91,7 +89,7 @@ package struct K3sFlag: Sendable {
   package let refusal: Refusal?
   /// Whether the flag disables a node component or moves data to a location unknown to helix-infra.
   package let changesLayout: Bool
-  /// Whether earlier helix-infra versions lacked the flag although k3s had it, and so did not import or compare it.
+  /// Whether version 0.2 lacked the flag although k3s had it, and so did not import or compare it.
   package let wasUnknown: Bool
   /// The first patch version that supports the flag, for v1.28 and each following minor version.
   ///

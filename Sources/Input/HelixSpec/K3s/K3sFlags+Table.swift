@@ -164,7 +164,7 @@ extension K3sFlags {
     K3sFlag("servicelb-namespace", .text, .servers, needs: .serviceLB),
     K3sFlag("snapshotter", .text, .all, needs: .containerd),
     K3sFlag(
-      "supervisor-metrics", .flag, .servers, shared: .expected, fixed: .outage, since: [11, 6, 2]),
+      "supervisor-metrics", .flag, .servers, shared: .required, fixed: .outage, since: [11, 6, 2]),
     K3sFlag(
       "supervisor-port", .number, .servers, default: "6443", refusal: .apiPort, wasUnknown: true),
     K3sFlag("system-default-registry", .text, .servers, variable: "K3S_SYSTEM_DEFAULT_REGISTRY"),

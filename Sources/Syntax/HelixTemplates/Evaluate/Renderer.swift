@@ -29,8 +29,6 @@ package final class Renderer {
   private var hostIndependentResults: [TemplateCacheKey: Value] = [:]
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
-  /// The warnings of all templates rendered so far, without duplicates.
-  package private(set) var warnings: [Diagnostic] = []
 
   /// - Parameter sources: Reads source files, so that diagnostics can point inside YAML scalars; see `TextOrigin`.
   package init(sources: (any SourceReader)? = nil) { self.sources = sources }
@@ -85,7 +83,6 @@ package final class Renderer {
   }
 
   func value(of template: Template, in scope: any VariableScope) throws(Diagnostic) -> Value {
-    for warning in template.warnings where !warnings.contains(warning) { warnings.append(warning) }
     guard template.variables.isSubset(of: scope.sharedNames) else {
       return try uncachedValue(template, in: scope)
     }

@@ -16,11 +16,8 @@ struct Scanner {
   private var stripsIndent = false
   private var pieces: [Piece] = []
   private(set) var errors: [TemplateError] = []
-  /// The skipped `else`, `elif` and `end…` tags.
-  ///
-  /// An opening tag such as `{% if %}` always adds an error. If `errors` is empty, these tags therefore have no opening
-  /// tag.
-  private(set) var skippedTags: [(name: String, span: Span)] = []
+  /// Whether a statement such as `{% if %}` has been reported.
+  private var hasOpeningTag: Bool = false
 
   init(_ scalars: [Unicode.Scalar], readsEscapes: Bool) {
     self.scalars = scalars
@@ -173,9 +170,14 @@ struct Scanner {
     skipTag(from: start, past: "%}")
     // Report an unsupported statement only at its opening tag, not again at its `else`, `elif` or `end…` tags.
     guard !word.hasPrefix("end"), word != "else", word != "elif" else {
-      skippedTags.append((name: word, span: Span(start: start, end: start + 2)))
-      return
+      guard !hasOpeningTag else { return }
+      return errors.append(
+        TemplateError(
+          "\"{% \(word) %}\" has no opening statement",
+          remedy: "remove the tag, or add its opening statement",
+          at: Span(start: start, end: start + 2)))
     }
+    hasOpeningTag = true
     errors.append(
       TemplateError(
         "the statement \"{% \(word) %}\" is not supported",

@@ -241,30 +241,4 @@ struct PersistentMasterTests {
     await #expect(throws: Diagnostic.self) { try await runs.connections().closeAll() }
     #expect(!server.log.contains("Accepted"))
   }
-
-  @Test("closing all connections also stops the connection daemon of an older helix-infra version")
-  func stopsLegacyDaemon() async throws {
-    let path = try runs.connections().prepareDirectory() + "/0123456789abcdef.sock"
-    let listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    defer { close(listener) }
-    var address = sockaddr_un()
-    address.sun_family = sa_family_t(AF_UNIX)
-    withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path.utf8) }
-    let bound = withUnsafeBytes(of: address) {
-      bind(listener, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
-    }
-    try #require(bound == 0 && listen(listener, 1) == 0)
-    async let received = runBlocking { () -> [UInt8] in
-      var waiting = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
-      guard poll(&waiting, 1, 60_000) == 1 else { return [] }
-      let client = accept(listener, nil, nil)
-      defer { close(client) }
-      var bytes = [UInt8](repeating: 0, count: 64)
-      let count = recv(client, &bytes, bytes.count, 0)
-      return Array(bytes.prefix(max(0, count)))
-    }
-    try await runs.connections().closeAll()
-    // Expect the same stop request that `connections --close` sent to the daemon at commit 4621a412.
-    #expect(try await received == [0, 0, 0, 5, 7, 0, 0, 0, 1])
-  }
 }

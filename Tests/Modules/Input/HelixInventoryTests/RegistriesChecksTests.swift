@@ -49,14 +49,4 @@ struct RegistriesChecksTests {
       "{ b: { auth: { username: 7, password: { secret: p } }, tls: { insecure_skip_verify: yes } } }"
     #expect(try warnings("registries: { mirrors: \(mirrors), configs: \(configs) }") == [])
   }
-
-  @Test("warns if the supervisor-metrics setting differs between servers")
-  func differingServers() throws {
-    let host = "k3s_config: { supervisor-metrics: true }"
-    #expect(
-      try warnings("", host: host).map(\.summary) == [
-        "\"supervisor-metrics\" must be the same on all servers"
-      ])
-    #expect(try warnings("server-config: { supervisor-metrics: yes }", host: host) == [])
-  }
 }

@@ -52,14 +52,9 @@ struct RolloutSectionTests {
     #expect(summaries == ["concurrency must be \(expected), but is \"\(text)\""])
   }
 
-  @Test(
-    "'rollout' and its deprecated alias 'turns' produce the same settings",
-    arguments: [
-      "rollout: { watch: 5s, hooks: { \(hooks) } }", "turns: { watch: 5s, \(hooks) }",
-      "rollout:\nturns: { watch: 5s, \(hooks) }",
-    ])
-  func sameSpec(sections: String) throws {
-    let inventory = try read(sections)
+  @Test("parses the watch period and every type of hook")
+  func parsesHooks() throws {
+    let inventory = try read("rollout: { watch: 5s, hooks: { \(Self.hooks) } }")
     let rollout = try #require(inventory.cluster?.rollout)
     var drain = HookCommand("./drain")
     drain.hosts = [HostName("s1")]
@@ -88,28 +83,15 @@ struct RolloutSectionTests {
       errors("rollout: { watch: 0s, checks: a }").plainText.contains("checks would never run"))
   }
 
-  @Test("rejects a cluster.yaml with both 'rollout' and its deprecated alias 'turns'")
-  func conflictingSections() {
-    #expect(
-      errors("rollout: { watch: 5s }\nturns: { after: ./add }").plainText == """
-        inventory/cluster.yaml:4:1: error: "rollout" and "turns" cannot both be set
-        why: "turns" is the old name of "rollout", which is set at inventory/cluster.yaml:3:1
-        fix: move turns.watch to rollout.watch and the hooks to rollout.hooks, then remove turns
-
-        """)
-  }
-
   @Test(
-    "validates hooks identically under 'rollout.hooks' and the deprecated 'turns' key",
+    "reports an invalid hook once",
     arguments: [
       "before: { run: ./drain, hosts: s2 }", "after: { run: ./add, hosts: 'all:!s1' }",
       "before-all: [kubectl, -n, shop]", "after-all: { run: ./finish, on: node }",
       "before: { hosts: s1 }",
     ])
   func hookChecks(hook: String) {
-    let found = errors("rollout: { hooks: { \(hook) } }").map(\.summary)
-    #expect(found.count == 1)
-    #expect(found == errors("turns: { \(hook) }").map(\.summary))
+    #expect(errors("rollout: { hooks: { \(hook) } }").count == 1)
   }
 
   @Test("parses rollout.checks as one command or a list, with a default timeout of 10 s")
@@ -140,14 +122,5 @@ struct RolloutSectionTests {
   @Test("rejects a hook under 'rollout' instead of 'rollout.hooks'")
   func flatHook() {
     #expect(errors("rollout: { after: ./add }").count == 1)
-  }
-
-  @Test("marks only the 'turns' key as deprecated in the JSON Schema")
-  func deprecatedKeys() throws {
-    let text = try #require(DocumentSchemas.schema(of: "cluster.yaml"))
-    let schema = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
-    let keys = try #require(schema?["properties"] as? [String: [String: Any]])
-    #expect(keys["rollout"] != nil)
-    #expect(keys.filter { $0.value["deprecated"] as? Bool == true }.map(\.key) == ["turns"])
   }
 }

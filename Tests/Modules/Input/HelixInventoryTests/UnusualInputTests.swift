@@ -27,19 +27,26 @@ struct UnusualInputTests {
     let inventory = try read(
       manifest: #"""
         kind: ConfigMap
-        metadata: { name: a, labels: { commit: 12e3 } }
+        metadata: { name: a }
         data: { start: 22:30, on: a, b: "a\Nb", c: "\x7f", d: "\L\e", e: !vault a, f: .inf }
         """#)
     let body = try #require(inventory.cluster?.manifests?.objects.first?.body)
     #expect(body["data"]?.mapping?["start"]?.text == "22:30")
-    #expect(body["metadata"]?.mapping?["labels"]?.mapping?["commit"]?.text == "12e3")
     #expect(
       inventory.warnings.map(\.summary) == [
-        "kubectl reads 12e3 as an integer", "the key on is applied as \"true\"",
+        "the key on is applied as \"true\"",
         "server-side apply cannot store the character U+0085",
         "server-side apply cannot store the character U+007F", "the YAML tag !vault is ignored",
         "Kubernetes does not accept infinity or NaN",
       ])
+  }
+
+  @Test("a label that kubectl does not read as a string is an error", arguments: ["12e3", "y"])
+  func ambiguousLabel(value: String) {
+    let error = #expect(throws: Diagnostics.self) {
+      try read(manifest: "kind: ConfigMap\nmetadata: { name: a, labels: { commit: \(value) } }")
+    }
+    #expect(error?.all.map(\.remedy) == ["put the value in quotes"])
   }
 
   @Test("in an encrypted Secret, !!binary values are decoded and the key 'on' stays a string")

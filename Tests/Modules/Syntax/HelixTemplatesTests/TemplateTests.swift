@@ -34,17 +34,14 @@ struct TemplateTests {
   }
 
   @Test(
-    "ignores an unmatched tag such as endif or else, and warns once",
+    "an unmatched tag such as endif or else is an error, as in Ansible",
     arguments: ["endif", "endfor", "else", "elif"])
   func unmatchedTag(name: String) throws {
-    let template = try Template("a{% \(name) %}b", origin: .file("a.j2"))
-    let renderer = Renderer()
-    for _ in 0..<2 {
-      let result: YAMLNode = try renderer.render(template, in: Variables(Mapping()))
-      #expect(result.text == "ab")
+    let error = #expect(throws: Diagnostics.self) {
+      try Template("a{% \(name) %}b", origin: .file("a.j2"))
     }
-    #expect(renderer.warnings.map(\.summary) == ["\"{% \(name) %}\" has no opening statement"])
-    #expect(renderer.warnings.first?.location?.column == 2)
+    #expect(error?.all.map(\.summary) == ["\"{% \(name) %}\" has no opening statement"])
+    #expect(error?.all.first?.location?.column == 2)
   }
 
   @Test(

@@ -13,7 +13,7 @@ helix_secret_lines=${helix_secret_lines?}
 . host-settings.sh
 . redact.sh
 
-# Succeeds if an earlier version wrote config.yaml without a secret argument, so that its single quotes hide nothing.
+# Succeeds if version 0.1 wrote config.yaml without a secret argument, so that its single quotes hide nothing.
 #
 # `AppliedState` has the FNV-1a digest of the content with secrets by name. The first server's digest can be that of the
 # file with which it initialized the cluster.

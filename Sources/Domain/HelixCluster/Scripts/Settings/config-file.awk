@@ -183,7 +183,7 @@ function skip_flow(  depth) {
 # Adds the item of a scalar, with the style `secret` if `# secret` follows. A scalar before `: ` starts a nested mapping.
 #
 # A quoted scalar is invalid if one of its lines is an entry: two stray quotes have enclosed it, and it may be a secret.
-# Earlier versions of helix-infra did not escape the quotes in a secret. Such a value becomes an empty secret, which
+# Version 0.1 did not escape the quotes in a secret. Such a value becomes an empty secret, which
 # differs from every declared one.
 function add_scalar(level, flow,  saved) {
 	saved = rest

@@ -57,7 +57,7 @@ function arg_name(text) {
 # Returns PUBLIC (false), POSSIBLE or CERTAIN for a value, by the table in the decision record. The first matching rule
 # applies. `is_own` is set for a file that helix-infra wrote.
 #
-# Earlier versions put every secret in single quotes, but other values only if they had special characters.
+# Version 0.1 put every secret in single quotes, but other values only if they had special characters.
 function secrecy(key, text, style, is_own) {
 	if (style == "secret" || has(secret, key) || text in aliased) return CERTAIN
 	if (has(public, key)) return has_login(text) ? CERTAIN : PUBLIC

@@ -108,17 +108,11 @@ struct GPGTests {
     #expect(String(decoding: output, as: UTF8.self) == "--batch --quiet --decrypt\n")
   }
 
-  @Test("falls back to gpg if the program in SOPS_GPG_EXEC is not on PATH")
-  func fallsBackToGPG() throws {
-    let home = try PGPHome()
-    let program = GPGProgram(
-      environment: home.environment.merging(["SOPS_GPG_EXEC": "no-such-gpg"]) { $1 })
-    #expect(try program.decrypt(program.encrypt([1, 2, 3], for: home.fingerprint)) == [1, 2, 3])
-  }
-
-  @Test("reports an error if the gpg program does not exist")
-  func reportsMissingProgram() {
-    let program = GPGProgram(environment: ["SOPS_GPG_EXEC": "/nowhere/gpg"])
-    #expect(throws: PGPProblem.cannotStart(program: "/nowhere/gpg")) { try program.decrypt("x") }
+  @Test(
+    "reports an error if the gpg program does not exist",
+    arguments: ["/nowhere/gpg", "no-such-gpg"])
+  func reportsMissingProgram(name: String) {
+    let program = GPGProgram(environment: ["SOPS_GPG_EXEC": name])
+    #expect(throws: PGPProblem.cannotStart(program: name)) { try program.decrypt("x") }
   }
 }

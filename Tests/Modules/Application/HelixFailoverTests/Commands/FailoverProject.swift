@@ -25,7 +25,7 @@ struct FailoverProject {
     _ = try aws("s3", "mb", "s3://backups")
   }
 
-  func writeInventory(version: String = "version: 2") throws {
+  func writeInventory() throws {
     _ = try folder.write(
       "all: { hosts: { master-1: { ansible_host: 127.0.0.1, ansible_port: 1 } } }",
       to: "inventory/hosts.yaml")
@@ -41,7 +41,6 @@ struct FailoverProject {
       """, to: "inventory/cluster.yaml")
     _ = try folder.write(
       """
-      \(version)
       region: eu-central-1
       authorized-keys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJFzgips94nJNoR4Q me"]
       allow: [203.0.113.0/24]

@@ -194,12 +194,8 @@ struct FailoverRecordTests {
       "\(there.all)")
   }
 
-  @Test("a failover requires version 2 of aws.yaml and an aws CLI with conditional writes")
+  @Test("a failover requires an aws CLI with conditional writes")
   func requirements() throws {
-    try project.writeInventory(version: "")
-    let old = try project.helix("failover", "apply", "--auto-approve", "dublin")
-    #expect(old.status == 64 && old.errors.contains("add \"version: 2\" to aws.yaml"), "\(old.all)")
-    try project.writeInventory()
     _ = try project.folder.program("#!/bin/sh\necho '{\"IfNoneMatch\": \"\"}'\n", "bin/aws")
     let path = "\(project.folder.path)/bin:/usr/bin:/bin"
     let status = try project.helix.with(["PATH": path])("failover", "status")

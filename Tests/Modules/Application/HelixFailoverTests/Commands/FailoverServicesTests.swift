@@ -68,7 +68,7 @@ struct FailoverServicesTests {
       let times: String = drill.output.components(separatedBy: "run health checks").last ?? ""
       #expect(times.contains("total") && !times.contains("stop the services"), "\(drill.all)")
       #expect(try tasksAndDNSRecord() == (["0"], []))
-      let status = try helix.require("failover", "status", "--auto-approve")
+      let status = try helix.require("failover", "status")
       #expect(status.output.contains("drill     last passed"))
       #expect(!status.errors.contains("was interrupted"), "\(status.all)")
     }

@@ -37,7 +37,6 @@ struct UsageHintsTests {
       "secrets keygen --out a",
       "secrets updatekeys a --auto-approve", "secrets generate a -i b",
       "exec all --timeout 5m -- id",
-      "failover status --auto-approve --lost a --limit b",
     ])
   func aliases(line: String) throws {
     let folder = try ScratchFolder()

@@ -161,22 +161,20 @@ struct VirtualIPTests {
       plan.warnings.contains { $0.reason?.contains("dropping VRRP") == true }, "\(plan.warnings)")
   }
 
-  @Test(
-    "updates a legacy health check without restarting k3s",
-    arguments: ["", " --noproxy '*'"])
-  func updatesLegacyHealthCheck(noProxy: String) throws {
+  @Test("updates the health check of version 0.1 without restarting k3s")
+  func updatesLegacyHealthCheck() throws {
     let answers = try runningServerOutputs { config, check in
       config = config.replacing("timeout 10", with: "timeout 2")
       check = """
         #!/bin/sh
-        exec curl\(noProxy) --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+        exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
 
         """
     }
     let updated = try plan(answers, profile: "server")
     let changes = updated.changes.filter { $0.address.kind == VirtualIP.kind }
     #expect(changes.map(\.action) == [.update, .update, .update])
-    #expect(changes.allSatisfy { $0.reason.contains("new health check") && $0.fields.count == 2 })
+    #expect(changes.allSatisfy { $0.fields.count == 2 })
     let current = try plan(runningServerOutputs(), profile: "server")
     let added = Set(updated.graph.steps.map(\.id)).subtracting(current.graph.steps.map(\.id))
     #expect(added.map(\.name) == ["keepalived", "keepalived", "keepalived"])

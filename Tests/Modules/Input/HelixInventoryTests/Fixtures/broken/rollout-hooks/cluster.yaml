@@ -7,14 +7,15 @@ k3s:
   token: { secret: k3s-token }
   server-config:
     tls-san: [10.0.0.10]
-turns:
+rollout:
   watch: soon
-  before:
-    - { run: ./balancer drain, hosts: wroker }
-    - { run: ./balancer drain, hosts: "worker:!worker" }
-    - { run: ./balancer drain, on: server }
-    - { hosts: worker }
-    - []
-  before-all: [kubectl, -n, rook-ceph, get, pods]
-  after-all: { run: ./say done, on: node }
-  afterwards: ./say done
+  hooks:
+    before:
+      - { run: ./balancer drain, hosts: wroker }
+      - { run: ./balancer drain, hosts: "worker:!worker" }
+      - { run: ./balancer drain, on: server }
+      - { hosts: worker }
+      - []
+    before-all: [kubectl, -n, rook-ceph, get, pods]
+    after-all: { run: ./say done, on: node }
+    afterwards: ./say done
