@@ -313,3 +313,19 @@ package struct FileStateResource: TaskResource, FileTask {
       of: path, ResourceChange(action, fields: fields, reason: reason, steps: [step]))
   }
 }
+
+extension ComparisonOutcome {
+  /// Adds a warning to the outcome.
+  ///
+  /// If an `.unchanged` outcome already has a warning, the new warning is dropped.
+  fileprivate func adding(warning: Diagnostic) -> ComparisonOutcome {
+    switch self {
+    case .unchanged(let reason, let other):
+      return .unchanged(reason: reason, warning: other ?? warning)
+    case .change(var change):
+      change.warnings.append(warning)
+      return .change(change)
+    case .deferred, .refused: return self
+    }
+  }
+}

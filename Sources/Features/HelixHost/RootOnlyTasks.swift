@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The tasks that helix-infra always runs as root, although Ansible would run them as another user.
+/// The tasks that need root, although Ansible would run them as another user.
 package struct RootOnlyTasks {
   private let calls: [TaskCall]
 
@@ -20,34 +20,34 @@ package struct RootOnlyTasks {
     calls.map(\.host).uniqued().map { FactQuery(Account.fact, on: $0).optional(as: .root) }
   }
 
-  /// Returns one warning per task, even if the task runs on several hosts.
-  package func warnings(_ observation: Observation) -> [Diagnostic] {
+  /// Returns one error per task, even if the task runs on several hosts.
+  package func refusals(_ observation: Observation) -> [Diagnostic] {
     calls.filter { call in
       guard let account = observation.value(of: Account.fact, on: call.host) else { return false }
       return call.become != .never || account.isEscalated
     }.map {
-      .runsAsRoot(insteadOf: $0.become, because: "\($0.module) requires root", at: $0.location)
+      .needsRoot(insteadOf: $0.become, because: "\($0.module) requires root", at: $0.location)
     }.uniqued()
   }
 }
 
 extension Diagnostic {
-  /// Returns the warning that a task runs as root.
+  /// Returns the error that a task needs root.
   ///
-  /// The warning omits the host name, so that the plan shows it only once.
-  static func runsAsRoot(
+  /// The error omits the host name, so that the plan shows it only once.
+  static func needsRoot(
     insteadOf user: Become, because reason: String, alternative: Remedy? = nil,
     at location: SourceLocation
   ) -> Diagnostic {
-    var summary = "become: true is missing; the task runs as root anyway"
+    var summary = "the task needs root, but become: true is missing"
     var remedy: Remedy =
-      "set become: true on the task or its play, and do not set ansible_become to false"
+      "add the line \"become: true\" to the task or its play, and do not set ansible_become to false"
     if case .user(let name) = user {
-      summary = "the task runs as root instead of \(name)"
-      remedy = "set ansible_become_user: root in the vars of the task"
+      summary = "the task needs root, but runs as \(name)"
+      remedy = "add the line \"vars: { ansible_become_user: root }\" to the task"
     }
     return Diagnostic(
       summary, reason: reason, remedy: remedy + (alternative.map { "; or \($0)" } ?? ""),
-      at: location, severity: .warning)
+      at: location)
   }
 }

@@ -42,7 +42,7 @@ extension TaskUser {
     guard let entry = existing else { return denied }
     let foreign = RootRequirement(
       reason: "the path or its contents belong to another user or group, which is preserved",
-      remedy: isWritable ? "set owner and group once to give the path to \(userDescription)" : nil)
+      remedy: isWritable ? "give the path to \(userDescription)" : nil)
     let isOwned = account.owns(entry)
     switch operation {
     case .setAttributes: return isOwned || attributes.isEmpty ? nil : foreign

@@ -19,7 +19,7 @@ struct FileDefaults: Sendable {
 
 /// Selects the user that runs a file task.
 ///
-/// The task runs as the same user as in Ansible. If that user lacks permission, the task runs as root.
+/// The task runs as the same user as in Ansible. If that user lacks permission, the plan is refused.
 struct TaskUser: Sendable {
   /// The operation on the path, which determines the permissions that the task needs.
   enum Operation: Sendable {
@@ -100,17 +100,18 @@ struct TaskUser: Sendable {
     let defaults = FileDefaults(
       owner: account.user.number, group: account.groups[0].number, umask: account.umask)
     guard !account.isRoot else { return try body(&facts, FileDefaults(umask: account.umask)) }
-    let rootFailure = facts.observation.answer(Account.fact.request.id, on: host)?.failure
+    let canBecomeRoot: Bool =
+      facts.observation.answer(Account.fact.request.id, on: host)?.failure == nil
     let obstacle = rootRequirement(for: account, access, facts)
-    if obstacle == nil || rootFailure != nil, access.isReadable {
+    if access.isReadable {
       let outcome = try body(&facts, defaults)
       if case .unchanged = outcome { return outcome }
       if obstacle == nil {
-        return assigningUser(outcome, as: account, isFenced: rootFailure == nil)
+        return assigningUser(outcome, as: account, isFenced: canBecomeRoot)
       }
     }
     facts.user = .root
-    if obstacle == nil, rootFailure == nil {
+    if obstacle == nil, canBecomeRoot {
       // The user gains access only through an earlier task, so read the current state as root.
       let outcome = try body(&facts, defaults)
       guard case .change(let change) = outcome, change.action != .create else {
@@ -118,14 +119,8 @@ struct TaskUser: Sendable {
       }
     }
     let cause = obstacle ?? RootRequirement(reason: "\(userDescription) cannot read \(path)")
-    if var failure = rootFailure {
-      failure.reason = "\(failure.summary); the task needs root because \(cause.reason)"
-      failure.summary = "cannot manage \(path) without root"
-      throw failure
-    }
-    return try body(&facts, FileDefaults()).adding(
-      warning: .runsAsRoot(
-        insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location))
+    return .refused(
+      .needsRoot(insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location))
   }
 
   /// A host-independent description of the user, for messages that must be identical on all hosts.
@@ -144,21 +139,5 @@ struct TaskUser: Sendable {
     change.fields.append(
       FieldChange("user", after: isLoginSecret ? userDescription : name ?? account.user.name))
     return .change(change)
-  }
-}
-
-extension ComparisonOutcome {
-  /// Adds a warning to the outcome.
-  ///
-  /// If an `.unchanged` outcome already has a warning, the new warning is dropped.
-  func adding(warning: Diagnostic) -> ComparisonOutcome {
-    switch self {
-    case .unchanged(let reason, let other):
-      return .unchanged(reason: reason, warning: other ?? warning)
-    case .change(var change):
-      change.warnings.append(warning)
-      return .change(change)
-    case .deferred, .refused: return self
-    }
   }
 }

@@ -192,9 +192,11 @@ package struct CommandContext {
     let observation = try await observe()
     let warnings = try await runPreflights(observation)
     if let path { try save(observation, to: path) }
+    let refusals: [Diagnostic] = RootOnlyTasks(project.tasks).refusals(observation)
+    guard refusals.isEmpty else { throw Failure(.refused, refusals) }
     var plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: fingerprints,
-      warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
+      warnings: warnings + project.warnings,
       approval: approval)
     let identity =
       checksIdentity

@@ -91,6 +91,18 @@ struct TaskUserTests {
     return plan
   }
 
+  /// Expects that the last task is refused, and returns the reason.
+  @discardableResult
+  private func expectRefusal(_ tasks: [TaskCall], on shell: MultiUserShell = MultiUserShell())
+    async throws -> String?
+  {
+    let plan = try await LocalTaskRunner(remote: shell).plan(tasks)
+    #expect(plan.refusals.map(\.summary) == ["the task needs root, but become: true is missing"])
+    #expect(plan.refusals.first?.location == SourceLocation(file: "site.yaml", line: 3, column: 7))
+    #expect(plan.pendingChanges.count == tasks.count - 1)
+    return plan.refusals.first?.reason
+  }
+
   @Test("the login user creates files with its umask", arguments: [true, false])
   func loginUser(hasSudo: Bool) async throws {
     try runScript("mkdir home/old; touch home/old/f; chown -R 65534:65534 home/old")
@@ -131,37 +143,30 @@ struct TaskUserTests {
     #expect(plan.warnings == [])
   }
 
-  @Test("falls back to root with a warning if the login user cannot write the path")
-  func fallsBackToRoot() async throws {
-    let plan = try await converge([task("copy", "f")], on: MultiUserShell(rootUmask: "077"))
-    #expect(try ownersAndModes("f") == ["0:0 644"])
-    #expect(
-      plan.warnings.map(\.summary) == ["become: true is missing; the task runs as root anyway"])
-    #expect(plan.warnings.first?.location == SourceLocation(file: "site.yaml", line: 3, column: 7))
-  }
-
-  @Test("defers a task if only root can see its path and sudo is unavailable")
-  func defersWithoutSudo() async throws {
+  @Test("refuses a path that the login user cannot write or see", arguments: [true, false])
+  func refusesWithoutPermission(hasSudo: Bool) async throws {
     try runScript("mkdir -m 700 private; touch private/f")
-    let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
-      .plan([task("file", "private/f", ["state": "absent"])])
-    #expect(
-      plan.deferredScopes.map(\.reason) == ["cannot manage \(directory("private/f")) without root"])
+    let shell = MultiUserShell(hasSudo: hasSudo)
+    try await expectRefusal([task("copy", "f")], on: shell)
+    try await expectRefusal([task("file", "private/f", ["state": "absent"])], on: shell)
   }
 
-  @Test("preserves the owner and mode of existing files, using root only when needed")
+  @Test("a file of root that needs no change is not refused")
+  func unchangedFile() async throws {
+    try runScript("echo new >f; chmod 644 f")
+    let plan = try await LocalTaskRunner(remote: MultiUserShell()).plan([task("copy", "f")])
+    #expect(plan.pendingChanges.isEmpty && plan.refusals.isEmpty)
+  }
+
+  @Test("preserves the owner and mode of an existing file, or refuses if that needs root")
   func preservesExistingOwnership() async throws {
     try runScript("cd home; touch own left; chown 65534:65534 own; chmod 664 own; chmod 600 left")
-    let plan = try await converge([
-      task("copy", "home/own"), task("copy", "home/left"),
-      task("copy", "home/other", ["owner": "daemon"]),
-    ])
+    try await expectRefusal([task("copy", "home/left")])
     #expect(
-      try ownersAndModes("home/own home/left home/other") == [
-        "65534:65534 664", "0:0 600", "1:0 644",
-      ])
-    #expect(plan.graph.steps.map { $0.user != nil } == [true, false, false])
-    #expect(plan.warnings.count == 2)
+      try await expectRefusal([task("copy", "home/other", ["owner": "daemon"])])
+        == "only root can set another owner")
+    try await converge([task("copy", "home/own"), task("copy", "home/left", as: .root)])
+    #expect(try ownersAndModes("home/own home/left") == ["65534:65534 664", "0:0 600"])
   }
 
   @Test("access checks account for ownership changes by earlier tasks")
@@ -171,30 +176,26 @@ struct TaskUserTests {
     try await converge([
       task("file", "srv/site", owned, as: .root), task("copy", "srv/site/f"),
       task("file", "given", owned, as: .root), task("copy", "given/f"),
+    ])
+    #expect(try ownersAndModes("srv/site/f given/f") == ["65534:65534 640", "65534:65534 640"])
+    try await expectRefusal([
       task("file", "home/root", ["state": "directory"], as: .root), task("copy", "home/root/f"),
     ])
-    #expect(
-      try ownersAndModes("srv/site/f given/f home/root/f")
-        == ["65534:65534 640", "65534:65534 640", "0:0 644"])
   }
 
-  @Test("keeps a directory's set-group-ID bit if the user is not in its group")
+  @Test("refuses a change that would clear a directory's set-group-ID bit")
   func setGroupID() async throws {
     try runScript("cd home; mkdir a b; chown 65534:1 a b; chmod 2755 a b")
-    try await converge([
-      task("file", "home/a", ["mode": "g+w"]),
-      task("file", "home/b", ["state": "directory", "mode": "2770"]),
-    ])
-    #expect(try ownersAndModes("home/a home/b") == ["65534:1 2775", "65534:1 2770"])
+    try await expectRefusal([task("file", "home/a", ["mode": "g+w"])])
+    try await expectRefusal([task("file", "home/b", ["state": "directory", "mode": "2770"])])
   }
 
-  @Test("recurse runs as root if an earlier task writes to the directory as root")
+  @Test("recurse needs root if an earlier task writes to the directory as root")
   func recurseAfterRoot() async throws {
-    try await converge([
+    try await expectRefusal([
       task("copy", "home/f", as: .root),
       task("file", "home", ["recurse": "true", "owner": "nobody"]),
     ])
-    #expect(try ownersAndModes("home/f") == ["65534:0 644"])
   }
 
   @Test("a copy into a directory needs access to that directory, not to its parent")
@@ -208,7 +209,7 @@ struct TaskUserTests {
 
 @Suite("tasks that need root")
 struct RootOnlyTasksTests {
-  private func warnings(invoker: String) -> [String] {
+  private func refusals(invoker: String) -> [String] {
     let hosts: [HostName] = ["a", "b"]
     let tasks = RootOnlyTasks(
       hosts.map {
@@ -223,12 +224,12 @@ struct RootOnlyTasksTests {
     for query in tasks.facts {
       observation.hosts[query.host] = .answered([query.request.id: answer])
     }
-    return tasks.warnings(observation).map(\.summary)
+    return tasks.refusals(observation).map(\.summary)
   }
 
-  @Test("warns once if tasks lack become: true and the login user is not root")
+  @Test("refuses once if tasks lack become: true and the login user is not root")
   func missingBecome() {
-    #expect(warnings(invoker: "ops") == ["become: true is missing; the task runs as root anyway"])
-    #expect(warnings(invoker: "") == [])
+    #expect(refusals(invoker: "ops") == ["the task needs root, but become: true is missing"])
+    #expect(refusals(invoker: "") == [])
   }
 }
