@@ -1,3 +1,4 @@
+import HelixRun
 import HelixLinode
 import HelixModel
 import HelixPlan
@@ -14,8 +15,18 @@ extension SavedPlan {
     let addresses = differingChanges(now: plan)
     guard addresses.isEmpty else {
       if let diagnostic = keyMismatchError(now: key) { throw Failure(.refused, diagnostic) }
-      throw Failure(.refused, addresses.map(Self.differentChangeError))
+      throw staleFailure(addresses.map(Self.differentChangeError))
     }
+  }
+
+  /// Begins with the likely cause if another version wrote the plan, because its facts and steps may differ.
+  private func staleFailure(_ differences: [Diagnostic]) -> Failure {
+    guard writtenBy != Build.description else { return Failure(.refused, differences) }
+    let version = Diagnostic(
+      "saved plan is stale: another version of helix-infra wrote it",
+      reason: "it is from \(writtenBy ?? "0.3.0 or earlier"), and this is \(Build.description)",
+      remedy: "run \(.plan), then review and apply the new plan")
+    return Failure(.refused, [version] + differences)
   }
 
   private static func differentChangeError(_ address: ResourceAddress) -> Diagnostic {
@@ -29,8 +40,7 @@ extension SavedPlan {
   func refuseChangedSources(now: [String: String]) throws {
     let changed = changedSources(now: now)
     guard changed.isEmpty else {
-      throw Failure(
-        .refused,
+      throw staleFailure(
         changed.map { path in
           Diagnostic(
             "saved plan is stale: \(path) has changed",
@@ -56,8 +66,8 @@ extension SavedPlan {
   ) throws {
     let changed = changedFacts(now: plan)
     guard changed.isEmpty else {
-      throw Failure(
-        .refused, [keyMismatchError(now: key)].compactMap(\.self) + changed.map(\.diagnostic))
+      throw staleFailure(
+        [keyMismatchError(now: key)].compactMap(\.self) + changed.map(\.diagnostic))
     }
   }
 }

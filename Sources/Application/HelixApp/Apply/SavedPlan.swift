@@ -1,3 +1,4 @@
+import HelixRun
 import Glibc
 import HelixSystem
 import FoundationEssentials
@@ -15,6 +16,8 @@ package struct SavedPlan: Codable, Sendable {
   private static let fingerprintKeyEntryName = "fingerprint key"
 
   var format = SavedPlan.formatName
+  /// The program that wrote the plan; nil for version 0.3 and earlier.
+  var writtenBy: String? = Build.description
   package var request: PlanRequest
   /// The SHA-256 of every file that was read, to detect later edits.
   var sources: [String: String]
@@ -81,11 +84,11 @@ extension SavedPlan {
         reason: "the file is not a JSON document with the format \"\(formatName)\"",
         remedy: "pass a file written by helix-infra plan --out")
     }
-    guard head.plan.format == Plan.currentFormat else {
+    guard head.plan.format <= Plan.currentFormat else {
       throw invalidPlanError(
-        "\"\(path)\" was created by a different version of helix-infra",
-        reason: "its format is \(head.plan.format); this version reads \(Plan.currentFormat)",
-        remedy: "run \(.plan)")
+        "\"\(path)\" was created by a newer version of helix-infra",
+        reason: "its format is \(head.plan.format); this version reads up to \(Plan.currentFormat)",
+        remedy: "update helix-infra, or run \(.plan)")
     }
     do {
       return try decoder.decode(SavedPlan.self, from: data)

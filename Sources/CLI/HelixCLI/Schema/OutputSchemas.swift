@@ -5,6 +5,7 @@ enum OutputSchemas {
   /// The schema of a saved plan; see docs/reference/formats.md#json-output.
   static let plan = JSONSchema.object([
     "format": .constant("helix-infra/plan"),
+    "writtenBy?": .string("the version and commit of helix-infra"),
     "request": .object([
       "inventory": .string(), "playbooks": .reference("texts"), "limit?": .string(),
       "targets": .reference("texts"), "tags": .reference("texts"),

@@ -16,7 +16,11 @@ helix_kubectl_within() {
   if [ /usr/local/bin/kubectl -ef /usr/local/bin/k3s ]
   then set -- NO_PROXY='*' /usr/local/bin/kubectl "$@"
   else set -- NO_PROXY='*' /usr/local/bin/k3s kubectl "$@"; fi
-  helix_without_debug timeout "$helix_within" env "$@"
+  helix_without_debug timeout "$helix_within" env "$@" && return
+  # `timeout` prints nothing, and exits with 124, or 143 with BusyBox.
+  # shellcheck disable=SC2154  # helix_without_debug sets helix_exit.
+  case $helix_exit in 124 | 143) echo "kubectl timed out after $helix_within s" >&2 ;; esac
+  return "$helix_exit"
 }
 
 # `helix_kubectl ARGUMENT…` runs the kubectl of a server, with a time limit for an API that hangs.

@@ -136,7 +136,7 @@ extension HealthGate {
 
 extension HealthGate {
   package var apiReady: Wait {
-    wait("the API on \(node.host) is ready", calling: ["helix_api_is_ready"])
+    wait("the API on \(node.host) is ready", calling: ["helix_api_is_ready"], using: [.kubectl])
   }
 
   /// The etcd health check, which always passes on a SQLite server.

@@ -1,6 +1,6 @@
 # The health checks of a node, shared by restart-k3s.sh and the waits of `HealthGate`.
 #
-# The etcd checks require http.sh and data-dir.sh, and the checks of the Node kubectl.sh. They are not included here, so
+# The etcd checks require http.sh and data-dir.sh, and those of the API and the Node kubectl.sh. They are not included here, so
 # that a wait carries only those that it needs.
 
 # `helix_service_is_active UNIT` succeeds if the unit is active and has no pending job. Right after a restart was
@@ -21,7 +21,7 @@ helix_agent_is_running() {
   return 1
 }
 
-helix_api_is_ready() { NO_PROXY='*' timeout 15 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null; }
+helix_api_is_ready() { helix_kubectl_within 15 get --raw /readyz >/dev/null; }
 
 # shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_has_etcd() { [ -d "$helix_data/server/db/etcd/member" ]; }

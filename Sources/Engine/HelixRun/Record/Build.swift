@@ -1,3 +1,5 @@
+import HelixModel
+
 /// The identity of the running program, for run records and support bundles.
 package enum Build {
   package static let version = "0.3.0"
@@ -6,4 +8,9 @@ package enum Build {
   ///
   /// The executable supplies the value, so that a new commit recompiles no library.
   @TaskLocal package static var commit: String?
+
+  /// The version, followed by the commit if it is known.
+  package static var description: String {
+    version + (commit.map { " (\(abbreviatedHash($0)))" } ?? "")
+  }
 }

@@ -7,6 +7,7 @@ subcommand=${subcommand?}
 result=${result?}
 
 . data-dir.sh
+. kubectl.sh
 . supervisor-url.sh
 
 stage() {
@@ -18,7 +19,7 @@ until now=$(stage); [ "$now" = "$result" ]; do
   case $now in
   # Only an event reports that the re-encryption has failed.
   reencrypt_request | reencrypt_active)
-    failed=$(NO_PROXY='*' /usr/local/bin/k3s kubectl get events -A --field-selector reason=SecretsUpdateError \
+    failed=$(helix_kubectl get events -A --field-selector reason=SecretsUpdateError \
       -o jsonpath='{range .items[*]}{.lastTimestamp} {.message}{"\n"}{end}' 2>/dev/null |
       awk -v begun="$begun" '$1 > begun') || :
     [ -z "$failed" ] || { echo "$failed" >&2; exit 1; } ;;

@@ -37,13 +37,8 @@ helix_answer() {
   helix_end "$1" 0
 }
 
-# `timeout` prints nothing, and `helix_apply` hides its exit status: 124, or 143 with BusyBox.
+# The message of `helix_kubectl`, whose exit status `helix_apply` hides.
 helix_timed_out='kubectl timed out after 60 s'
-helix_kubectl() {
-  helix_kubectl_within 60 --request-timeout=20s "$@" && return
-  case $? in 124 | 143) echo "$helix_timed_out" >&2 ;; esac
-  return 1
-}
 
 helix_get() {
   helix_manifest | helix_kubectl get --ignore-not-found -o json --show-managed-fields -f - 2>&1

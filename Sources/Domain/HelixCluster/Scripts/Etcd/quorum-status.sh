@@ -10,7 +10,7 @@ helix_node=$helix_voter_cell' {.metadata.name} {.status.conditions[?(@.type=="Re
 helix_etcd
 if [ -x /usr/local/bin/k3s ] && systemctl is-active --quiet k3s.service; then
   helix_api_readiness true && echo ready
-  helix_nodes=$(NO_PROXY='*' timeout 10 /usr/local/bin/k3s kubectl get nodes \
+  helix_nodes=$(helix_kubectl_within 10 get nodes \
     -o jsonpath="{range .items[*]}$helix_node{end}" 2>/dev/null) && {
     echo voters
     printf '%s\n' "$helix_nodes" | awk '

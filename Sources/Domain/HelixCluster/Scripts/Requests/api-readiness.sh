@@ -16,7 +16,7 @@ helix_api_readiness() {
   fi
   helix_ready=
   if { "$1" && ! helix_upgrades; } ||
-    ! helix_ready=$(NO_PROXY='*' timeout 10 /usr/local/bin/k3s kubectl get --raw /readyz 2>&1)
+    ! helix_ready=$(helix_kubectl_within 10 get --raw /readyz 2>&1)
   then
     echo api-not-ready
     printf '%s\n' "$helix_ready" | tr ' ' '\n' | sed -n 's/.*\[-\]/api-failing /p' | head -n 20

@@ -47,6 +47,21 @@ struct SavedPlanTests {
     #expect(savedPlan(try plan(writing: "hello")).differingChanges(now: now) == [])
   }
 
+  @Test(
+    "the refusal of a stale plan begins with the other version that wrote it",
+    arguments: [true, false])
+  func otherVersion(isOlder: Bool) throws {
+    var saved = savedPlan(try plan(writing: "hello"))
+    if isOlder { saved.writtenBy = nil }
+    try saved.refuseDifferingChanges(now: plan(writing: "hello"), key: fingerprinter("a"))
+    let failure = #expect(throws: Failure.self) {
+      try saved.refuseDifferingChanges(now: plan(writing: "other"), key: fingerprinter("a"))
+    }
+    #expect(
+      failure?.diagnostics.first?.summary.hasSuffix("another version of helix-infra wrote it")
+        == isOlder)
+  }
+
   @Test("a saved step with another rollback, quorum cost or dependency is stale", arguments: 0..<3)
   func unverifiedFields(field: Int) throws {
     let first = Step(StepID(Self.address, "first"), title: "", host: "master-1", instructions: [])
