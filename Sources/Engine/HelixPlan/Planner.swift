@@ -123,7 +123,9 @@ extension Planner {
 
   private mutating func outcome(of resource: any Resource) -> ComparisonOutcome {
     let outcome = outcomeBeforeDeferral(resource)
-    guard resource.defersOnRefusal, case .refused(let why) = outcome else { return outcome }
+    guard resource.defersOnRefusal, case .refused(let why) = outcome,
+      !(why.kind is PermanentRefusal)
+    else { return outcome }
     return .deferred(why)
   }
 

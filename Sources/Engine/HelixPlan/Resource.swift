@@ -58,6 +58,11 @@ package protocol Resource: Sendable {
   func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool
 }
 
+/// Marks a refusal that blocks the whole plan despite `defersOnRefusal`, because no later run can resolve it.
+package struct PermanentRefusal: DiagnosticKind {
+  package init() {}
+}
+
 extension Resource {
   package var location: SourceLocation? { nil }
   package var dependencies: [Dependency] { [] }

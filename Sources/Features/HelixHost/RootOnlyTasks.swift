@@ -46,8 +46,10 @@ extension Diagnostic {
       summary = "the task needs root, but runs as \(name)"
       remedy = "add the line \"vars: { ansible_become_user: root }\" to the task"
     }
-    return Diagnostic(
+    var refusal = Diagnostic(
       summary, reason: reason, remedy: remedy + (alternative.map { "; or \($0)" } ?? ""),
       at: location)
+    refusal.kind = PermanentRefusal()
+    return refusal
   }
 }

@@ -28,9 +28,9 @@ extension EndToEndTests {
         try apply("/home/app/c", "ansible_become=false", "ansible_user=app"),
       ] { #expect(result.status == 0, "\(result.all)") }
       let system = try apply("/etc/d", "ansible_become=false")
-      #expect(system.status == 0 && system.all.contains("become: true is missing"), "\(system.all)")
+      #expect(system.status == 4 && system.all.contains("become: true is missing"), "\(system.all)")
       let owners = try lab.shell("master-1", "stat -c %U /home/ops/a /home/app/[bc] /etc/d")
-      #expect(owners.output == "ops\napp\napp\nroot\n")
+      #expect(owners.output == "ops\napp\napp\n")
 
       try workingCopy.write("ansible_user: app\n", to: "inventory/host_vars/master-1.yaml")
       let facts = try workingCopy.helix("facts", "master-1")
