@@ -182,11 +182,15 @@ extension DoctorInput {
     ]
   }
 
-  /// Reports files that this machine can decrypt but the cluster cannot.
+  /// Reports files for Flux that this machine can decrypt but the cluster cannot.
+  ///
+  /// Those are manifests, and files that are encrypted for `secrets.identity`. The cluster must not read the others, such as its tokens.
   private func undecryptableFileErrors(_ cluster: Set<String>, _ unknown: Int) -> [Diagnostic] {
     guard unknown == 0 else { return [] }
+    let configured = Set(findings.filter(\.isConfigured).flatMap(\.recipients))
     let undecryptable = scan.encryptedFiles.filter { _, document in
-      recipients.contains { document.isWrapped(for: .age($0)) }
+      let isManifest: Bool = document.text.items.contains { $0.path == [.key("kind")] }
+      return (isManifest ? recipients : configured).contains { document.isWrapped(for: .age($0)) }
         && !cluster.contains { document.isWrapped(for: .age($0)) }
     }
     guard let first = undecryptable.first else { return [] }

@@ -20,12 +20,15 @@ struct DoctorTests {
     finding = IdentityFinding(
       source: "key.txt", identities: [identity], problem: nil, isFromEnvironment: false)
     scratch = try ScratchFolder()
-    let sealed = try SOPSDocument.encrypt(
-      Array("a: b\n".utf8), format: .yaml, file: "a.sops.yaml",
-      options: EncryptionOptions(groups: [KeyGroup([.age(pair.recipient)])]),
-      tools: EncryptionTools(now: Timestamp(secondsSince1970: 1_700_000_000)), random: &random)
-    let path = try scratch.write(sealed, to: "a.sops.yaml")
-    scan = RepositoryScan(of: [path], config: nil, workingFolder: "/", isRepository: false)
+    let paths = try [("a.sops.yaml", "kind: Secret\n"), ("tokens.sops.yaml", "a: b\n")].map {
+      [pair, scratch] name, text in
+      let sealed = try SOPSDocument.encrypt(
+        Array(text.utf8), format: .yaml, file: name,
+        options: EncryptionOptions(groups: [KeyGroup([.age(pair.recipient)])]),
+        tools: EncryptionTools(now: Timestamp(secondsSince1970: 1_700_000_000)), random: &random)
+      return try scratch.write(sealed, to: name)
+    }
+    scan = RepositoryScan(of: paths, config: nil, workingFolder: "/", isRepository: false)
   }
 
   private func problems(_ entries: [ClusterKeys.Entry], isUnused: Bool = false) -> [String] {
@@ -70,11 +73,11 @@ struct DoctorTests {
     #expect(found[0].hasSuffix("age.key"))
   }
 
-  @Test("reports files that the cluster cannot decrypt")
+  @Test("reports manifests that the cluster cannot decrypt, but not the operators' secrets")
   func undecryptableFiles() throws {
     var random = SystemRandomNumberGenerator()
     let other = try AgeKeyPair(.x25519, using: &random).recipient
     let found = problems([entry("flux-system", "age.agekey", [other])])
-    #expect(found[0].hasPrefix("the cluster cannot decrypt \(scratch.path)/a.sops.yaml"))
+    #expect(found[0].hasPrefix("the cluster cannot decrypt \(scratch.path)/a.sops.yaml: "))
   }
 }
