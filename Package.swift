@@ -213,7 +213,8 @@ let package = Package(
     // Snapshots, State, Declared, Diagnosis, Facts, Settings, Credentials.
     module(
       "HelixCluster", in: "Domain",
-      ["HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"], hasScripts: true),
+      ["CLibCrypto", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"],
+      hasScripts: true),
     module(
       "HelixKubernetes", in: "Domain", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
     module("HelixPackages", in: "Domain", ["HelixModel"], hasScripts: true),
@@ -228,7 +229,7 @@ let package = Package(
 
     // Not in HelixLinodeAPI, because clusters without a cloud need artifacts too, and not in HelixRun, so that the
     // executor can be tested without a network.
-    module("HelixArtifacts", in: "Access", ["HelixHTTP", "HelixModel", "HelixSystem", crypto]),
+    module("HelixArtifacts", in: "Access", ["HelixHTTP", "HelixModel", "HelixSystem"]),
     module("HelixLinodeAPI", in: "Access", ["HelixHTTP", "HelixModel", "HelixSystem"]),
     module("HelixHTTP", in: "Access", ["CLibCurl", "HelixModel"]),
     module("HelixSSH", in: "Access", ["CLibSSH2", "HelixModel", "HelixSystem"], hasScripts: true),
@@ -238,7 +239,7 @@ let package = Package(
     module(
       "HelixSOPS", in: "Access",
       ["HelixAge", "HelixModel", "HelixRE2", "HelixSystem", "HelixYAML", crypto]),
-    module("HelixAge", in: "Access", ["CLibSSH2", "HelixModel", crypto, cryptoExtras]),
+    module("HelixAge", in: "Access", ["CLibCrypto", "HelixModel", crypto, cryptoExtras]),
     .systemLibrary(
       name: "CLibCurl", path: "Sources/Access/CLibCurl", pkgConfig: "libcurl",
       providers: [.apt(["libcurl4-openssl-dev"])]),
@@ -256,9 +257,12 @@ let package = Package(
 
     module("HelixRun", in: "Engine", ["HelixModel", "HelixPlan", "HelixSystem"], hasScripts: true),
     module("HelixPlan", in: "Engine", ["HelixModel"], hasScripts: true),
-    module("HelixSystem", in: "Engine", ["CHelixSystem", "HelixModel"], hasScripts: true),
+    module("HelixSystem", in: "Engine", ["CHelixSystem", "HelixModel", crypto], hasScripts: true),
     module("HelixModel", in: "Engine"),
     .systemLibrary(name: "CHelixSystem", path: "Sources/Engine/CHelixSystem"),
+    .systemLibrary(
+      name: "CLibCrypto", path: "Sources/Engine/CLibCrypto", pkgConfig: "libcrypto",
+      providers: [.apt(["libssl-dev"])]),
 
     tests(
       "DocsTests", in: "Repository",
@@ -298,7 +302,8 @@ let package = Package(
       [
         "HelixApp", "HelixCLI", "HelixCluster", "HelixFailover", "HelixInventory", "HelixK3s",
         "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "HelixSecrets", "HelixSpec",
-        "HelixStatus", "HelixUpgradeController", "RecordedHosts", "ResourceTestSupport",
+        "HelixStatus", "HelixSystem", "HelixUpgradeController", "RecordedHosts",
+        "ResourceTestSupport",
         "TestSupport",
       ], exclude: ["Fixtures", "Scripts"]),
     tests(
@@ -444,7 +449,7 @@ let package = Package(
     testLibrary(
       "FuzzTargets", ["HelixAge", "HelixSOPS", "TestSupport"], path: "Tests/Fuzz/Targets"),
     testLibrary(
-      "RecordedHosts", ["HelixModel", "HelixPlan", "HelixSecrets"],
+      "RecordedHosts", ["HelixModel", "HelixPlan", "HelixSecrets", "HelixSystem"],
       path: "Benchmarks/Shared/RecordedHosts"),
     testLibrary("TestSupport", path: "Tests/Support/TestSupport"),
   ],

@@ -1,3 +1,4 @@
+import HelixSystem
 import HelixModel
 import HelixPlan
 import HelixSecrets

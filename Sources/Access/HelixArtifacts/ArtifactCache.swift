@@ -39,7 +39,7 @@ struct ArtifactCache: Sendable {
   /// Deletes the file if it is corrupt.
   func verifiedPath(_ sum: String) async -> String? {
     let path = filePath(sum)
-    guard let found = await blocking({ fileDigest(path) }) else { return nil }
+    guard let found = await blocking({ LocalFile.sha256(at: path) }) else { return nil }
     if found == sum { return path }
     unlink(path)
     return nil

@@ -1,8 +1,5 @@
-internal import Crypto
 internal import Dispatch
-internal import Glibc
 internal import HelixModel
-internal import HelixSystem
 
 /// A release's list of checksums, as `sha256sum` writes it.
 struct ChecksumList: Sendable, Equatable {
@@ -51,23 +48,6 @@ struct ChecksumList: Sendable, Equatable {
     }
     return (name, String(decoding: bytes[..<64], as: UTF8.self))
   }
-}
-
-/// Returns the SHA-256 of a file in lower-case hex, reading it in chunks; nil if it is unreadable.
-func fileDigest(_ path: String) -> String? {
-  let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-  guard descriptor >= 0 else { return nil }
-  defer { close(descriptor) }
-  var hash = SHA256()
-  var offset = 0
-  while let piece = try? LocalFile.chunk(of: descriptor, at: offset, limit: 1 << 18) {
-    guard !piece.isEmpty else {
-      return hexadecimal(hash.finalize())
-    }
-    hash.update(data: piece)
-    offset += piece.count
-  }
-  return nil
 }
 
 /// Runs blocking work on a separate thread.

@@ -49,14 +49,14 @@ struct Download: Sendable {
 
   /// Completes the partial download and verifies its checksum.
   private func downloadAndVerify(to part: String) async throws {
-    if size(of: part) > 0, await blocking({ fileDigest(part) }) == sum { return }
+    if size(of: part) > 0, await blocking({ LocalFile.sha256(at: part) }) == sum { return }
     let wasResumed = try await downloadRanges(part)
-    var found = await blocking { fileDigest(part) }
+    var found = await blocking { LocalFile.sha256(at: part) }
     if found != sum, wasResumed {
       // A resumed download may mix two versions of the file, so download it again from the start.
       unlink(part)
       _ = try await downloadRanges(part)
-      found = await blocking { fileDigest(part) }
+      found = await blocking { LocalFile.sha256(at: part) }
     }
     guard found == sum else {
       unlink(part)

@@ -156,7 +156,7 @@ extension ReleaseArtifactStore {
     _ artifact: ArtifactReference, _ mirror: ReleaseMirror
   ) async throws -> String {
     let path = listPath(artifact, mirror)
-    if let text = try? String(contentsOfFile: path, encoding: .utf8),
+    if let text = LocalFile.text(path),
       let sum = (try? ChecksumList(text))?[artifact.file]
     {
       return sum
@@ -190,7 +190,7 @@ extension ReleaseArtifactStore {
   }
 
   private func readList(_ path: String, shown: String) throws(Diagnostic) -> ChecksumList {
-    let text = try? String(contentsOfFile: path, encoding: .utf8)
+    let text = LocalFile.text(path)
     do {
       return try ChecksumList(text ?? "")
     } catch {
@@ -231,7 +231,7 @@ extension ReleaseArtifactStore {
     _ artifact: ArtifactReference, _ folder: String, sum: String
   ) async throws -> String {
     let path = try existingPath(artifact.file, of: artifact, in: folder)
-    guard let found = await blocking({ fileDigest(path) }) else {
+    guard let found = await blocking({ LocalFile.sha256(at: path) }) else {
       throw Diagnostic(
         "cannot read \(path)",
         remedy: "check its permissions: \(.shell("ls -l \(shellQuoted(path))"))")

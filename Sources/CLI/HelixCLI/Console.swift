@@ -1,3 +1,4 @@
+import HelixSystem
 internal import ArgumentParser
 import Dispatch
 import FoundationEssentials
@@ -111,7 +112,7 @@ struct Console: Sendable {
     if let quotableFiles, !quotableFiles.contains(path.baseName) {
       return nil
     }
-    guard let text = try? String(contentsOfFile: path, encoding: .utf8),
+    guard let text = LocalFile.text(path)?.withoutByteOrderMark,
       // Never quote encrypted files or key files. An encrypted file may contain plaintext added by mistake.
       !text.contains("ENC[AES256_GCM,"), !text.contains("AGE-SECRET-KEY-")
     else { return nil }

@@ -96,43 +96,12 @@ extension SecretName.Coding {
       }
     // Jinja2's `urlencode` keeps slashes.
     case .encodedForURLs: percentEncodedBytes(of: text, keeping: "/").joined()
-    case .quotedForJSON: Self.quotedForJSON(text)
-    case .quotedForYAML: Self.quotedForYAML(text)
+    case .quotedForJSON: JSONString.quoted(text, .asciiJSON)
+    case .quotedForYAML: JSONString.quoted(text, .asciiYAML)
     case .quotedForShell: Self.quotedForShell(text)
     case .trimmed: text.trimmingWhitespace
     case .asBoolean: ["true": "True", "false": "False"][text.lowercased()]
     }
-  }
-
-  /// Quotes text like Python's `json.dumps`, which escapes all non-ASCII characters.
-  private static func quotedForJSON(_ text: String) -> String {
-    var quoted = ""
-    for scalar in JSONText.write(.text(text)).unicodeScalars {
-      if (" "..."~").contains(scalar) {
-        quoted.unicodeScalars.append(scalar)
-      } else {
-        for unit in scalar.utf16 { quoted += "\\u" + String(unit, radix: 16).zeroPadded(to: 4) }
-      }
-    }
-    return quoted
-  }
-
-  /// Returns a double-quoted YAML scalar.
-  ///
-  /// JSON quoting is unsuitable: it escapes an emoji as a surrogate pair, which YAML rejects.
-  private static func quotedForYAML(_ text: String) -> String {
-    var quoted = "\""
-    for scalar in text.unicodeScalars {
-      switch scalar {
-      case "\"", "\\": quoted += "\\\(scalar)"
-      case "\n": quoted += "\\n"
-      case "\r": quoted += "\\r"
-      case "\t": quoted += "\\t"
-      case " "..."~", "\u{10000}"...: quoted.unicodeScalars.append(scalar)
-      default: quoted += "\\u" + String(scalar.value, radix: 16).zeroPadded(to: 4)
-      }
-    }
-    return quoted + "\""
   }
 
   /// Quotes text like Python's `shlex.quote`, which treats more characters as safe than `shellQuoted` does.

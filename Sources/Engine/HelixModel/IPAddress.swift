@@ -1,3 +1,5 @@
+import Glibc
+
 /// A version of the Internet Protocol.
 package enum IPFamily: String, Sendable, CaseIterable {
   case ipv4 = "IPv4"
@@ -13,59 +15,16 @@ package struct IPAddress: Hashable, Sendable {
   package var isPublic: Bool { !CIDR.localNetworks.contains { $0.contains(self) } }
 
   package init?(_ text: some StringProtocol) {
-    if text.contains(":") {
-      guard let bytes = Self.parseIPv6(text) else { return nil }
-      self.bytes = bytes
-    } else {
-      guard let bytes = Self.parseIPv4(text) else { return nil }
-      self.bytes = bytes
-    }
-  }
-
-  private static func parseIPv4(_ text: some StringProtocol) -> [UInt8]? {
-    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-    guard parts.count == 4 else { return nil }
-    let bytes = parts.compactMap { part -> UInt8? in
-      // Reject a leading zero, which some parsers read as octal and others as decimal.
-      guard part.count == 1 || part.first != "0", part.allSatisfy(\.isASCIIDigit) else {
-        return nil
-      }
-      return UInt8(part)
-    }
-    return bytes.count == 4 ? bytes : nil
-  }
-
-  private static func parseIPv6(_ text: some StringProtocol) -> [UInt8]? {
-    let text = String(text)
-    let gap = text.firstRange(of: "::")
-    let head = gap.map { text[..<$0.lowerBound] } ?? text[...]
-    let tail = gap.map { text[$0.upperBound...] } ?? ""
-    guard gap == nil || tail.firstRange(of: "::") == nil, let left = parseGroups(head),
-      let right = parseGroups(tail)
+    let isIPv6: Bool = text.contains(":")
+    var bytes = [UInt8](repeating: 0, count: isIPv6 ? 16 : 4)
+    guard !text.utf8.contains(0), inet_pton(isIPv6 ? AF_INET6 : AF_INET, String(text), &bytes) == 1
     else { return nil }
-    let missing = 16 - left.count - right.count
-    guard gap == nil ? missing == 0 : missing >= 2 else { return nil }
-    return left + [UInt8](repeating: 0, count: missing) + right
-  }
-
-  private static func parseGroups(_ text: Substring) -> [UInt8]? {
-    guard !text.isEmpty else { return [] }
-    var bytes: [UInt8] = []
-    let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-    for (position, part) in parts.enumerated() {
-      if part.contains("."), position == parts.count - 1 {
-        guard let four = parseIPv4(part) else { return nil }
-        bytes += four
-      } else {
-        guard (1...4).contains(part.count), part.allSatisfy(\.isHexDigit),
-          let group = UInt16(part, radix: 16)
-        else { return nil }
-        bytes += [UInt8(group >> 8), UInt8(group & 0xFF)]
-      }
-    }
-    return bytes
+    self.bytes = bytes
   }
 }
+
+/// Returns whether the text is an IP address rather than a host name.
+package func isIPAddress(_ text: String) -> Bool { IPAddress(text) != nil }
 
 /// An IP network: a base address and a prefix length.
 package struct CIDR: Hashable, Sendable, CustomStringConvertible {

@@ -77,25 +77,42 @@ package enum JSONString {
     }
   }
 
-  /// Returns a double-quoted string that has the same value in JSON and YAML.
-  package static func quoted(_ text: [UInt8]) -> [UInt8] {
-    var result: [UInt8] = [UInt8(ascii: "\"")]
-    for scalar in String(decoding: text, as: UTF8.self).unicodeScalars {
+  /// The readers of a double-quoted string, which determine the characters to escape.
+  package enum Style {
+    /// Python's `json.dumps` without `ensure_ascii`.
+    case json
+    /// Python's `json.dumps`.
+    case asciiJSON
+    case jsonAndYAML
+    /// Keeps an emoji, because YAML rejects a surrogate pair.
+    case asciiYAML
+  }
+
+  package static func quoted(_ text: String, _ style: Style) -> String {
+    let isPython: Bool = style == .json || style == .asciiJSON
+    var result: String = "\""
+    for scalar in text.unicodeScalars {
       switch scalar {
-      case "\"": result += Array(#"\""#.utf8)
-      case "\\": result += Array(#"\\"#.utf8)
-      case "\n": result += Array(#"\n"#.utf8)
-      case "\r": result += Array(#"\r"#.utf8)
-      case "\t": result += Array(#"\t"#.utf8)
-      // Also escape the noncharacters U+FFFE and U+FFFF. JSON allows them unescaped, but YAML does not.
-      case "\0"..."\u{1F}", "\u{7F}"..."\u{9F}", "\u{2028}", "\u{2029}", "\u{FEFF}",
-        "\u{FFFE}"..."\u{FFFF}":
-        let digits = String(scalar.value, radix: 16)
-        result += Array((#"\u"# + String(repeating: "0", count: 4 - digits.count) + digits).utf8)
-      default: result += UTF8.encode(scalar) ?? UTF8.EncodedScalar()
+      case "\"", "\\": result += "\\\(scalar)"
+      case " "..."~": result.unicodeScalars.append(scalar)
+      case "\n": result += "\\n"
+      case "\r": result += "\\r"
+      case "\t": result += "\\t"
+      case "\u{8}" where isPython: result += "\\b"
+      case "\u{C}" where isPython: result += "\\f"
+      case "\u{7F}"... where style == .json, "\u{10000}"... where style == .asciiYAML:
+        result.unicodeScalars.append(scalar)
+      case _ where style == .jsonAndYAML && isPrintable(String(scalar)):
+        result.unicodeScalars.append(scalar)
+      default:
+        for unit in scalar.utf16 { result += "\\u" + String(unit, radix: 16).zeroPadded(to: 4) }
       }
     }
-    result.append(UInt8(ascii: "\""))
-    return result
+    return result + "\""
+  }
+
+  /// Returns a double-quoted string that has the same value in JSON and YAML.
+  package static func quoted(_ text: [UInt8]) -> [UInt8] {
+    Array(quoted(String(decoding: text, as: UTF8.self), .jsonAndYAML).utf8)
   }
 }

@@ -18,9 +18,9 @@ package enum JSONText {
     case .number(let number): text += self.formattedNumber(number)
     // Separate a timestamp's date and time with "T", as Python does. An unquoted YAML timestamp has `sourceText` set.
     case .text(let string) where node.sourceText != nil:
-      appendQuoted(string.replacing(" ", with: "T", maxReplacements: 1), to: &text)
-    case .text(let string): appendQuoted(string, to: &text)
-    case .sensitive(let hidden): appendQuoted(hidden.displayText, to: &text)
+      text += JSONString.quoted(string.replacing(" ", with: "T", maxReplacements: 1), .json)
+    case .text(let string): text += JSONString.quoted(string, .json)
+    case .sensitive(let hidden): text += JSONString.quoted(hidden.displayText, .json)
     case .list(let elements):
       writeAll(elements, brackets: ("[", "]"), indent: indent, to: &text) { element, text in
         write(element, indent: indent + 1, to: &text)
@@ -31,7 +31,7 @@ package enum JSONText {
         $0.key.unicodeScalars.lexicographicallyPrecedes($1.key.unicodeScalars)
       }
       writeAll(sorted, brackets: ("{", "}"), indent: indent, to: &text) { entry, text in
-        appendQuoted(entry.key, to: &text)
+        text += JSONString.quoted(entry.key, .json)
         text += ": "
         write(entry.value, indent: indent + 1, to: &text)
       }
@@ -56,23 +56,5 @@ package enum JSONText {
     if number.isNaN { return "NaN" }
     if number.isInfinite { return number < 0 ? "-Infinity" : "Infinity" }
     return "\(number)"
-  }
-
-  private static func appendQuoted(_ string: String, to text: inout String) {
-    text += "\""
-    for scalar in string.unicodeScalars {
-      switch scalar {
-      case "\"": text += "\\\""
-      case "\\": text += "\\\\"
-      case "\n": text += "\\n"
-      case "\r": text += "\\r"
-      case "\t": text += "\\t"
-      case "\u{8}": text += "\\b"
-      case "\u{C}": text += "\\f"
-      case "\0"..<" ": text += "\\u" + String(scalar.value, radix: 16).zeroPadded(to: 4)
-      default: text.unicodeScalars.append(scalar)
-      }
-    }
-    text += "\""
   }
 }

@@ -36,10 +36,3 @@ package func shortList(_ names: [String]) -> String {
 
 /// Abbreviates a hash for display.
 package func abbreviatedHash(_ hash: String) -> String { String(Substring(hash.utf8.prefix(12))) }
-
-/// Returns whether the text looks like an IP address rather than a host name; this is not full validation.
-package func isIPAddress(_ text: String) -> Bool {
-  if text.contains(":") { return text.allSatisfy { $0.isHexDigit || $0 == ":" || $0 == "." } }
-  let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-  return parts.count == 4 && parts.allSatisfy { (UInt8($0) != nil) }
-}

@@ -24,6 +24,11 @@ package struct GitWorkingTree: Sendable {
       String.init)
   }
 
+  /// Returns the tracked files in a directory, relative to it.
+  package static func trackedFiles(in directory: String) -> Set<String> {
+    Set((git("-C", directory, "ls-files", "-z") ?? "").split(separator: "\0").map(String.init))
+  }
+
   /// Lists files and directories recursively, without following symbolic links.
   private static func allFiles(below prefix: String = "") -> [String] {
     let names = LocalFile.names(in: "./\(prefix)").filter { ![".git", ".hg", ".svn"].contains($0) }

@@ -1,4 +1,4 @@
-package import Glibc
+import Glibc
 
 /// Operations on local files; every call may block.
 package enum LocalFile {
@@ -13,6 +13,11 @@ package enum LocalFile {
     }
     defer { close(descriptor) }
     return try read(descriptor, limit: limit)
+  }
+
+  /// Returns nil if the file cannot be read, or is not UTF-8.
+  package static func text(_ path: String) -> String? {
+    (try? read(path)).flatMap { String(validating: $0, as: UTF8.self) }
   }
 
   /// Resolves symlinks; returns nil if the path does not exist.

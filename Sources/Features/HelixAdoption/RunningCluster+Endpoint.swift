@@ -7,7 +7,7 @@ extension RunningCluster {
     var usable: [String] = []
     var notes: [Diagnostic] = []
     for (host, port) in nodes.compactMap(\.settings.joinURL).uniqued().map(urlAuthority)
-    where !belongsToServer(host) {
+    where !host.isEmpty && !belongsToServer(host) {
       guard let reason = endpointRejectionReason(host, port: port) else {
         usable.append(host)
         continue

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import HelixModel
 
 /// Computes the interval between the runs of a cron schedule.
@@ -34,13 +35,23 @@ package enum CronSchedule {
   ///
   /// The pattern of weekdays and leap years repeats every 28 years.
   private static func matchingDays(days: Field, months: Field, weekdays: Field) -> [Int] {
-    (0..<28 * 366).filter { (number: Int) -> Bool in
-      let date = CalendarDate(daysSince1970: number)
-      guard months.has(date.month) else { return false }
-      // 1 January 1970 was a Thursday.
-      let (isDay, isWeekday) = (days.has(date.day), weekdays.has((number + 4) % 7))
-      // If both fields are restricted, either may match (robfig/cron spec.go, `dayMatches`).
-      return days.isWildcard || weekdays.isWildcard ? isDay && isWeekday : isDay || isWeekday
+    var calendar = Calendar(identifier: .gregorian)
+    calendar.timeZone = .gmt
+    let starts: [Int] = (1...28 * 12 + 1).compactMap { (month: Int) -> Int? in
+      calendar.date(from: DateComponents(year: 1970, month: month)).map {
+        Int($0.timeIntervalSince1970) / 86_400
+      }
+    }
+    return starts.indices.dropLast().filter { months.has($0 % 12 + 1) }.flatMap {
+      (month: Int) -> [Int] in
+      (starts[month]..<starts[month + 1]).filter { (number: Int) -> Bool in
+        // 1 January 1970 was a Thursday.
+        let (isDay, isWeekday) = (
+          days.has(number - starts[month] + 1), weekdays.has((number + 4) % 7)
+        )
+        // If both fields are restricted, either may match (robfig/cron spec.go, `dayMatches`).
+        return days.isWildcard || weekdays.isWildcard ? isDay && isWeekday : isDay || isWeekday
+      }
     }
   }
 

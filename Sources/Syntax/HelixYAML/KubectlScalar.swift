@@ -55,9 +55,9 @@ enum KubectlScalar {
       var decoded = ""
       var index = 0
       while index < bytes.count {
-        let (value, length) = UTF8ScalarDecoder.decode(bytes, at: index) ?? (0xFFFD, 1)
-        decoded.unicodeScalars.append(Unicode.Scalar(value) ?? "\u{FFFD}")
-        index += length
+        let scalar: Unicode.Scalar? = UTF8.firstScalar(of: bytes[index...])
+        decoded.unicodeScalars.append(scalar ?? "\u{FFFD}")
+        index += scalar?.utf8.count ?? 1
       }
       return decoded
     }

@@ -5,10 +5,10 @@ extension TextTree {
   package static func parseJSON(_ bytes: [UInt8]) throws(ParseError) -> (
     tree: TextTree, padded: [UInt8]
   ) {
-    guard UTF8ScalarDecoder.isValid(bytes) else {
+    guard UTF8.isValid(bytes) else {
       throw ParseError("the file is not valid UTF-8", at: 0)
     }
-    guard !bytes.starts(with: [0xEF, 0xBB, 0xBF]) else {
+    guard bytes.byteOrderMarkLength == 0 else {
       throw ParseError("the file starts with a byte-order mark; save it as UTF-8 without it", at: 0)
     }
     var parser = JSONParser(bytes)

@@ -13,15 +13,15 @@ package enum YAMLCharacters {
           index += 1
           continue
         }
-        guard byte >= 0x80, let (scalar, length) = UTF8ScalarDecoder.decode(text, at: index) else {
+        guard byte >= 0x80, let scalar = UTF8.firstScalar(of: text[index...]) else {
           return byte < 0x80
             ? ParseError(.controlCharacter, at: index)
             : ParseError("the file is not valid UTF-8", at: index)
         }
-        guard isAllowed(scalar) else {
+        guard isAllowed(scalar.value) else {
           return ParseError(.controlCharacter, at: index)
         }
-        index += length
+        index += scalar.utf8.count
       }
       return nil
     }
@@ -39,42 +39,15 @@ package enum YAMLCharacters {
   }
 }
 
-/// Decodes UTF-8 one scalar at a time.
-package enum UTF8ScalarDecoder {
-  /// Returns the scalar at an index and its length in bytes, or nil for invalid UTF-8.
-  @inline(__always)
-  static func decode(_ text: UnsafeBufferPointer<UInt8>, at index: Int) -> (UInt32, Int)? {
-    let first = text[index]
-    let length: Int
-    var scalar: UInt32
-    switch first {
-    case 0..<0x80: return (UInt32(first), 1)
-    case 0xC2...0xDF: (length, scalar) = (2, UInt32(first & 0x1F))
-    case 0xE0...0xEF: (length, scalar) = (3, UInt32(first & 0x0F))
-    case 0xF0...0xF4: (length, scalar) = (4, UInt32(first & 0x07))
-    default: return nil
-    }
-    guard index + length <= text.count else { return nil }
-    for offset in 1..<length {
-      let byte = text[index + offset]
-      guard byte & 0xC0 == 0x80 else { return nil }
-      scalar = scalar << 6 | UInt32(byte & 0x3F)
-    }
-    let least: UInt32 = length == 3 ? 0x800 : length == 4 ? 0x10000 : 0x80
-    guard scalar >= least, scalar <= 0x10FFFF, !(0xD800...0xDFFF).contains(scalar) else {
-      return nil
-    }
-    return (scalar, length)
+extension UTF8 {
+  /// Returns the first scalar of some bytes, or nil if they do not start with valid UTF-8.
+  static func firstScalar(of bytes: some Sequence<UInt8>) -> Unicode.Scalar? {
+    var (parser, iterator) = (ForwardParser(), bytes.makeIterator())
+    guard case .valid(let encoded) = parser.parseScalar(from: &iterator) else { return nil }
+    return decode(encoded)
   }
 
   package static func isValid(_ bytes: [UInt8]) -> Bool {
-    bytes.withUnsafeBufferPointer { text in
-      var index = 0
-      while index < text.count {
-        guard let (_, length) = decode(text, at: index) else { return false }
-        index += length
-      }
-      return true
-    }
+    String(validating: bytes, as: UTF8.self) != nil
   }
 }

@@ -157,7 +157,7 @@ package struct YAMLParser {
     case .versionDirective, .tagDirective, .documentStart: break
     default:
       guard isImplicit else { throw ParseError(.missingDocumentStart, at: token.start) }
-      beginDocument(at: scanner.text.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
+      beginDocument(at: scanner.text.byteOrderMarkLength)
       states.append(.documentEnd)
       state = .blockNode
       return

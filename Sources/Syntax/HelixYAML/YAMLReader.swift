@@ -43,7 +43,7 @@ package enum YAMLReader {
   private static func convert(
     _ text: String, file: String, _ dialect: NodeConverter.Dialect, onlyFirst: Bool = false
   ) throws(Diagnostics) -> (documents: [YAMLNode], warnings: [Diagnostic]) {
-    let bytes = Array((text.first == "\u{FEFF}" ? text.dropFirst() : text[...]).utf8)
+    let bytes = Array(text.withoutByteOrderMark.utf8)
     let parsed: (tree: TextTree, padded: [UInt8])
     var isJSON = false
     // Try JSON first, because it allows surrogate pairs and characters that YAML rejects or reads as line breaks.

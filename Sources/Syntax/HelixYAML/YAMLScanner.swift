@@ -42,10 +42,8 @@ struct YAMLScanner {
     var padded = bytes
     padded.append(contentsOf: [0, 0, 0, 0])
     text = padded
-    if text[0] == 0xEF, text[1] == 0xBB, text[2] == 0xBF {
-      position = 3
-      lineStart = 3
-    }
+    position = bytes.byteOrderMarkLength
+    lineStart = position
   }
 
   var column: Int { position - lineStart }

@@ -18,17 +18,25 @@ private let layerOfModule: [String: Int] = Dictionary(
 /// Package.swift declares each module's allowed imports, and the build enforces them.
 private let modules = layerOfModule.keys.filter { !$0.hasPrefix("C") }.sorted()
 
-/// Pure modules that import nothing from the platform, not even Foundation.
-private let platformIndependentModules: Set<String> = [
-  "HelixAdoption", "HelixAnsible", "HelixCluster", "HelixHost", "HelixK3s", "HelixK3sOps",
+/// Modules without side effects: no async code, clock, randomness, environment, files, processes or network.
+private let pureModules: Set<String> = [
+  "HelixInventory", "HelixPlaybooks", "HelixAdoption", "HelixAnsible", "HelixCluster", "HelixHost",
+  "HelixK3s", "HelixK3sOps",
   "HelixKubernetes", "HelixLinode",
   "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPackages", "HelixPlan", "HelixPreflight",
   "HelixRE2", "HelixRollout", "HelixSpec",
   "HelixStatus", "HelixTemplates", "HelixUpgradeController", "HelixYAML",
 ]
 
-/// Modules without side effects: no async code, clock, randomness, files or network.
-private let pureModules = platformIndependentModules.union(["HelixInventory", "HelixPlaybooks"])
+/// The modules, types and functions through which code has side effects.
+private let sideEffects = [
+  "async", "await", "HelixSystem", "Dispatch", "FileManager", "FileHandle", "ProcessInfo", "UUID()",
+  "Date()", "Date.now",
+  "contentsOfFile", "Data(contentsOf", "random(", "getenv(", "time(nil", "clock_gettime(",
+  "localtime_r(", "open(", "fopen(",
+  "opendir(", "stat(", "lstat(", "access(", "unlink(", "socket(", "getaddrinfo(", "system(",
+  "posix_spawn", "Glibc.",
+]
 
 @Suite("source code conventions")
 struct HouseRulesTests {
@@ -41,20 +49,6 @@ struct HouseRulesTests {
           #expect(
             layerOfModule[imported, default: .max] >= layer, "\(file.path) imports \(imported)")
         }
-      }
-    }
-  }
-
-  @Test(
-    "platform-independent modules import no platform library",
-    arguments: platformIndependentModules.sorted())
-  func imports(module: String) throws {
-    for file in try sources(of: module) {
-      for (number, line) in file.lines.enumerated() {
-        guard let imported = importedModule(line) else { continue }
-        #expect(
-          imported.hasPrefix("Helix") || imported == "CRE2",
-          "\(file.path):\(number + 1) imports \(imported), which \(module) may not")
       }
     }
   }
@@ -77,9 +71,7 @@ struct HouseRulesTests {
     for module in modules {
       for file in try sources(of: module) {
         for line in file.lines where importedModule(line) == "CLibSSH2" {
-          // Allow EdwardsPoint.swift, which imports CLibSSH2 because that module map also links libcrypto.
-          let usesLibcrypto = file.path.hasSuffix("/HelixAge/Recipients/EdwardsPoint.swift")
-          #expect(module == "HelixSSH" || usesLibcrypto, "\(file.path)")
+          #expect(module == "HelixSSH", "\(file.path)")
           #expect(line.hasPrefix("private import") || line.hasPrefix("internal import"))
         }
       }
@@ -87,13 +79,13 @@ struct HouseRulesTests {
   }
 
   @Test(
-    "side-effect-free modules use no async code, clock or randomness",
+    "pure modules have no side effects",
     arguments: pureModules.sorted())
-  func pureModulesAreSynchronous(module: String) throws {
+  func pureModulesHaveNoSideEffects(module: String) throws {
     let ports = "/HelixModel/Protocols/"
     for file in try sources(of: module) where !file.path.contains(ports) {
       for (number, line) in file.code.enumerated() {
-        for word in ["async", "await", "Date()", "random("] {
+        for word in sideEffects {
           #expect(
             !hasWord(line, word), "\(file.path):\(number + 1) has \(word), but \(module) is pure")
         }

@@ -1,4 +1,4 @@
-private import CLibSSH2
+private import CLibCrypto
 
 /// Converts ed25519 public keys to X25519.
 ///

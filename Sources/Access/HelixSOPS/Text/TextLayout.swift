@@ -22,7 +22,7 @@ struct TextLayout {
   /// Returns the start of the line that contains `offset`, excluding any byte order mark.
   func lineStart(_ offset: Int) -> Int {
     var start = offset
-    let first = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
+    let first = bytes.byteOrderMarkLength
     while start > first, !followsLineBreak(start) { start -= 1 }
     return start
   }

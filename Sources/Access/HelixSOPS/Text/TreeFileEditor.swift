@@ -231,7 +231,7 @@ struct TreeFileEditor {
   private mutating func dropTag(_ index: Int, for value: SOPSValue) -> Int {
     let node = tree.nodes[index]
     guard let tag = tree.extras[index]?.tag else { return node.start }
-    if case .text(let text) = value, UTF8ScalarDecoder.isValid(text),
+    if case .text(let text) = value, UTF8.isValid(text),
       tree.extras[index]?.expandedTag == "tag:yaml.org,2002:str"
     {
       return node.start

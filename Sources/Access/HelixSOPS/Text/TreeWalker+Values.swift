@@ -112,7 +112,7 @@ struct ScalarResolver {
   /// Whether a value that SOPS reads as a string has another type for Ansible and kubectl, which read YAML 1.1.
   private func losesType(_ node: Int, _ text: [UInt8]) -> Bool {
     if let tag = tree.extras[node]?.expandedTag {
-      return tag == "tag:yaml.org,2002:binary" && UTF8ScalarDecoder.isValid(text)
+      return tag == "tag:yaml.org,2002:binary" && UTF8.isValid(text)
     }
     // Ansible reads `y` and `n` as strings.
     return tree.nodes[node].style == .plain && text.count > 1

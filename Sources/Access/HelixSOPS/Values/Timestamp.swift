@@ -29,18 +29,15 @@ package struct Timestamp: Hashable, Sendable {
       return nil
     }
     offset = zone.hasSuffix("00:00") ? "Z" : zone
-    guard hasValidRanges else { return nil }
+    // The parser accepts hour 24 and 30 February.
+    guard UTCTimestamp.seconds(dateTime).map(UTCTimestamp.text(seconds:)) == "\(dateTime)Z" else {
+      return nil
+    }
   }
 
   /// Creates a UTC timestamp from Unix time.
   package init(secondsSince1970 seconds: Int) {
-    let day = (Double(seconds) / 86_400).rounded(.down)
-    let rest = seconds - Int(day) * 86_400
-    let date = CalendarDate(daysSince1970: Int(day))
-    let numbers = [date.month, date.day, rest / 3600, rest / 60 % 60, rest % 60].map(Self.twoDigits)
-    let year = String(date.year)
-    let padded = String(repeating: "0", count: max(0, 4 - year.count)) + year
-    dateTime = "\(padded)-\(numbers[0])-\(numbers[1])T\(numbers[2]):\(numbers[3]):\(numbers[4])"
+    dateTime = String(UTCTimestamp.text(seconds: seconds).dropLast())
     fraction = ""
     offset = "Z"
   }
@@ -55,13 +52,6 @@ package struct Timestamp: Hashable, Sendable {
     dateTime + (fraction.isEmpty ? "" : "." + fraction) + offset
   }
 
-  private var hasValidRanges: Bool {
-    let numbers = dateTime.split { !$0.isNumber }.compactMap { Int($0) }
-    guard numbers.count == 6 else { return false }
-    return (1...12).contains(numbers[1]) && (1...31).contains(numbers[2]) && numbers[3] < 24
-      && numbers[4] < 60 && numbers[5] < 60
-  }
-
   private static func isDigit(_ byte: UInt8) -> Bool { (48...57).contains(byte) }
 
   /// Whether the bytes match a template in which `0` represents any digit.
@@ -70,9 +60,5 @@ package struct Timestamp: Hashable, Sendable {
       && zip(bytes, template.utf8).allSatisfy { byte, template in
         template == UInt8(ascii: "0") ? isDigit(byte) : byte == template
       }
-  }
-
-  private static func twoDigits(_ number: Int) -> String {
-    (number < 10 ? "0" : "") + String(number)
   }
 }

@@ -1,3 +1,4 @@
+import Synchronization
 import Glibc
 import HelixModel
 import HelixSystem
@@ -87,8 +88,7 @@ struct ConfigFileReader {
   private mutating func parse(_ bytes: [UInt8], _ path: String, _ depth: Int) -> SSHConfigFile {
     var statements: [SSHConfigFile.Statement] = []
     var number = 0
-    let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
-    if bytes.starts(with: mark) {
+    if bytes.byteOrderMarkLength > 0 {
       problems.append(
         Diagnostic(
           "\(path) starts with a byte-order mark",
@@ -96,7 +96,7 @@ struct ConfigFileReader {
           remedy: "save the file as UTF-8 without a byte-order mark",
           at: SourceLocation(file: path, line: 1, column: 1)))
     }
-    let bytes = bytes.dropFirst(bytes.starts(with: mark) ? mark.count : 0)
+    let bytes = bytes.dropFirst(bytes.byteOrderMarkLength)
     for line in bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) {
       number += 1
       guard let line = read(line, .line(number, file: path)) else { continue }
@@ -255,7 +255,7 @@ final class ConfigFileCache: Sendable {
     let overrideFile: String?
   }
 
-  private let cache = Lock<[Key: Result<[SSHConfigFile], Diagnostics>]>([:])
+  private let cache = Mutex<[Key: Result<[SSHConfigFile], Diagnostics>]>([:])
 
   /// Returns a user's config files in order of precedence.
   ///

@@ -1,3 +1,4 @@
+import Synchronization
 private import CLibSSH2
 import Glibc
 import HelixSystem
@@ -24,7 +25,7 @@ final class ChildProcess: Sendable {
   private let loop: EventLoop
   private let mayDaemonize: Bool
   private let standardError: StandardErrorReader
-  private let state = Lock(State())
+  private let state = Mutex(State())
 
   /// Starts a program, captures its stderr, and closes `input` and `output` in this process.
   ///
@@ -230,13 +231,13 @@ final class StandardErrorReader: Sendable {
     var bytes: [UInt8] = []
   }
 
-  private let state: Lock<State>
+  private let state: Mutex<State>
   private let onStandardError: @Sendable () -> Void
 
   /// Takes ownership of a pipe's read end; the callback runs on the loop's thread when data arrives.
   init(_ descriptor: Int32, _ onStandardError: @escaping @Sendable () -> Void) {
     _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
-    state = Lock(State(descriptor: descriptor))
+    state = Mutex(State(descriptor: descriptor))
     self.onStandardError = onStandardError
   }
 

@@ -1,3 +1,4 @@
+import Synchronization
 import Glibc
 import HelixSystem
 
@@ -187,7 +188,7 @@ struct Dialer: Sendable {
   /// Waits for a connection attempt to succeed or fail.
   private func waitUntilConnected(_ descriptor: Int32, limit: Duration) async throws {
     let answer = Promise<Void>()
-    let watch = Lock<EventLoop.WatchID?>(nil)
+    let watch = Mutex<EventLoop.WatchID?>(nil)
     loop.execute {
       let id = loop.watch(descriptor) { readiness in
         guard !readiness.isDisjoint(with: [.writable, .hangup]) else { return }
@@ -195,26 +196,21 @@ struct Dialer: Sendable {
       }
       watch.withLock { $0 = id }
     }
+    var failure: (any Error)?
     do {
       try await answer.value(
         within: limit, on: loop, otherwise: .failure(SSHError.timedOut(.dial, after: limit)))
-      await unwatch(descriptor, watch)
     } catch {
-      await unwatch(descriptor, watch)
-      throw error
+      failure = error
     }
-  }
-
-  /// Stops watching the descriptor, on the loop's thread.
-  ///
-  /// This call must finish before the descriptor is closed or reused.
-  private func unwatch(_ descriptor: Int32, _ watch: Lock<EventLoop.WatchID?>) async {
+    // The loop's thread must stop watching before the descriptor is closed or reused.
     await withCheckedContinuation { continuation in
       loop.execute {
         if let id = watch.withLock({ $0 }) { loop.unwatch(descriptor, id) }
         continuation.resume()
       }
     }
+    if let failure { throw failure }
   }
 
   private static func connectResult(of descriptor: Int32) -> Result<Void, any Error> {

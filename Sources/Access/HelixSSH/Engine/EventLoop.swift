@@ -1,3 +1,4 @@
+import Synchronization
 private import CLibSSH2
 import Glibc
 
@@ -36,7 +37,7 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
 
   private let epollDescriptor: Int32
   private let wakeDescriptor: Int32
-  private let shared = Lock(SharedState())
+  private let shared = Mutex(SharedState())
   private var watchers: [UInt64: @Sendable (Readiness) -> Void] = [:]
   private var nextWatchID: UInt64 = 1
   private var thread = pthread_t()
@@ -248,7 +249,7 @@ extension EventLoop {
     setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
   }
 
-  private static let counter = Lock(0)
+  private static let counter = Mutex(0)
 
   /// Returns the next loop in round-robin order, to distribute sessions evenly.
   static func next() -> EventLoop {

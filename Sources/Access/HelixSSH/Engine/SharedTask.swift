@@ -1,3 +1,4 @@
+import Synchronization
 import Dispatch
 import Glibc
 
@@ -56,34 +57,6 @@ func blocking<Value: Sendable>(_ call: @escaping @Sendable () -> Value) async ->
   }
 }
 
-/// State protected by a pthread mutex.
-///
-/// `Synchronization.Mutex` is not used, because the thread sanitizer does not recognize it on Linux.
-// @unchecked: 'state' is only touched between lock and unlock of 'mutex'.
-final class Lock<State>: @unchecked Sendable {
-  private let mutex: UnsafeMutablePointer<pthread_mutex_t>
-  private var state: State
-
-  init(_ state: sending State) {
-    self.state = state
-    mutex = .allocate(capacity: 1)
-    mutex.initialize(to: pthread_mutex_t())
-    pthread_mutex_init(mutex, nil)
-  }
-
-  deinit {
-    pthread_mutex_destroy(mutex)
-    mutex.deallocate()
-  }
-
-  /// Runs `body` with the lock held; `body` must not block or invoke callbacks.
-  func withLock<Result>(_ body: (inout State) -> sending Result) -> sending Result {
-    pthread_mutex_lock(mutex)
-    defer { pthread_mutex_unlock(mutex) }
-    return body(&state)
-  }
-}
-
 /// A one-shot result that a single task awaits; the first call to `settle` determines the value.
 ///
 /// Cancelling the waiting task settles the promise with `CancellationError`.
@@ -94,7 +67,7 @@ final class Promise<Value: Sendable>: Sendable {
     case settled(Result<Value, any Error>)
   }
 
-  private let state = Lock<State>(.open)
+  private let state = Mutex<State>(.open)
 
   /// Sets the result; returns false if it was already set.
   @discardableResult

@@ -1,3 +1,4 @@
+import Synchronization
 private import CLibSSH2
 import HelixModel
 
@@ -12,7 +13,7 @@ final class KeyboardInteractive: Sendable {
   }
 
   private let password: SecretValue
-  private let state = Lock(State())
+  private let state = Mutex(State())
 
   init(password: SecretValue) { self.password = password }
 
@@ -61,12 +62,11 @@ extension KeyboardInteractive {
   /// The active handlers, keyed by session context pointer.
   ///
   /// That pointer is the only callback argument that identifies the session.
-  private static let activeHandlers = Lock<[UnsafeMutableRawPointer: KeyboardInteractive]>([:])
+  private static let activeHandlers = Mutex<[Int: KeyboardInteractive]>([:])
 
   /// Runs keyboard-interactive authentication and returns libssh2's result code.
   func run(_ session: OpaquePointer, user: String) -> Int32 {
-    let place = UnsafeMutableRawPointer(libssh2_session_abstract(session))
-    guard let place else { return LIBSSH2_ERROR_BAD_USE }
+    let place = Int(bitPattern: libssh2_session_abstract(session))
     Self.activeHandlers.withLock { $0[place] = self }
     defer { Self.activeHandlers.withLock { $0[place] = nil } }
     return libssh2_userauth_keyboard_interactive_ex(
@@ -80,8 +80,9 @@ extension KeyboardInteractive {
       UnsafeMutablePointer<LIBSSH2_USERAUTH_KBDINT_RESPONSE>?,
       UnsafeMutablePointer<UnsafeMutableRawPointer?>?
     ) -> Void = { _, _, _, _, count, prompts, responses, context in
-      guard let prompts, let responses, let context,
-        let keyboardInteractive = activeHandlers.withLock({ $0[UnsafeMutableRawPointer(context)] })
+      let place = Int(bitPattern: context)
+      guard let prompts, let responses,
+        let keyboardInteractive = activeHandlers.withLock({ $0[place] })
       else { return }
       for number in 0..<Int(count) {
         let prompt = prompts[number]

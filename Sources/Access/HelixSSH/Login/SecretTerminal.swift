@@ -1,3 +1,4 @@
+import Synchronization
 private import CLibSSH2
 import Glibc
 import HelixModel
@@ -100,7 +101,7 @@ private final class TerminalGuard: Sendable {
   static let shared = TerminalGuard()
 
   /// The original terminal settings, by descriptor.
-  private let savedSettings = Lock<[Int32: termios]>([:])
+  private let savedSettings = Mutex<[Int32: termios]>([:])
 
   func saveSettings(_ descriptor: Int32, _ state: termios) {
     savedSettings.withLock { $0[descriptor] = state }

@@ -51,7 +51,7 @@ struct PersistenceSettings: Sendable {
     let identity =
       [settings.host.rawValue, LocalFile.workingFolder, "\(duration)"] + environment.lines
       + settings.loginIdentity
-    let name = SHA256Sum.of(Array(identity.joined(separator: "\0").utf8)).prefix(16)
+    let name = sha256(of: Array(identity.joined(separator: "\0").utf8)).prefix(16)
     let directory = try connections.prepareDirectory()
     master = PersistentMaster(recordPath: "\(directory)/\(name)\(PersistentMaster.recordSuffix)")
     guard master.socket.utf8.count <= Self.socketPathLimit else {

@@ -1,3 +1,4 @@
+import Synchronization
 import HelixModel
 
 /// Manages the shared connection to a host: connects on first use, and reconnects after a failure.
@@ -219,7 +220,7 @@ extension HostLink {
     var pauses = Self.queryRetryDelays.prefix(request.isQuery ? .max : 1)
     while true {
       let session = try await liveSession()
-      let wasSent = Lock(false)
+      let wasSent = Mutex(false)
       do {
         return try await session.run(request) { [host = settings.host, report] in
           wasSent.withLock { $0 = true }

@@ -110,15 +110,9 @@ extension SSHShellProvider {
   private func inParallel<Value: Sendable>(
     _ hosts: [SSHSettings], _ work: @escaping @Sendable (SSHSettings) async -> Value?
   ) async -> [SSHSettings: Value] {
-    let results = Lock<[SSHSettings: Value]>([:])
-    await withTaskGroup(of: Void.self) { group in
-      for host in Set(hosts) {
-        group.addTask {
-          let result = await work(host)
-          results.withLock { $0[host] = result }
-        }
-      }
+    await withTaskGroup(of: (SSHSettings, Value?).self) { group in
+      for host in Set(hosts) { group.addTask { (host, await work(host)) } }
+      return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
     }
-    return results.withLock { $0 }
   }
 }

@@ -1,3 +1,4 @@
+import Synchronization
 import Glibc
 import HelixModel
 import HelixSystem
@@ -11,7 +12,7 @@ final class KnownHostsFiles: Sendable {
   }
 
   /// The parsed files, keyed by the list of paths.
-  private let cache = Lock<[[String]: Snapshot]>([:])
+  private let cache = Mutex<[[String]: Snapshot]>([:])
 
   /// Returns the entries of the files; a missing file is treated as empty.
   func read(_ paths: [String]) async throws(SSHError) -> KnownHosts {
@@ -47,9 +48,7 @@ final class KnownHostsFiles: Sendable {
           .unreadable(path: path, reason: "the file is not UTF-8 text (it may be UTF-16)"))
       case .success(let bytes?):
         // Strip a byte-order mark, which would prevent the first entry from matching.
-        let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
-        let text = bytes.starts(with: mark) ? bytes.dropFirst(mark.count) : bytes[...]
-        known.add(String(decoding: text, as: UTF8.self), file: path)
+        known.add(String(decoding: bytes, as: UTF8.self).withoutByteOrderMark, file: path)
       case .success(nil): continue
       case .failure(let failure):
         return .failure(.unreadable(path: path, reason: failure.reason))

@@ -174,7 +174,7 @@ extension SharedFile {
     for (number, sum) in sums.enumerated() {
       let start = number * Self.blockSize
       guard start + Self.blockSize <= size else { return number }
-      let own = await read(start..<start + Self.blockSize) { SHA256Sum.of($0) }
+      let own = await read(start..<start + Self.blockSize) { HelixSystem.sha256(of: $0) }
       guard try own.get() == sum else { return number }
     }
     return sums.count
@@ -184,7 +184,7 @@ extension SharedFile {
   func checksum() async throws(SSHError) -> String {
     let descriptor = descriptor
     return try await readLocalInput(at: path) {
-      Result { () throws(SystemError) in try SHA256Sum.ofFile(descriptor) }
+      Result { () throws(SystemError) in try LocalFile.sha256(of: descriptor) }
     }
   }
 }

@@ -1,3 +1,4 @@
+import Synchronization
 private import CLibSSH2
 import HelixModel
 
@@ -103,7 +104,7 @@ final class ProgressMeter: Sendable {
 
   private let total: Int
   private let report: @Sendable (FileTransfer.Progress) -> Void
-  private let state = Lock(State())
+  private let state = Mutex(State())
 
   init(total: Int, _ report: @escaping @Sendable (FileTransfer.Progress) -> Void) {
     self.total = total

@@ -1,3 +1,4 @@
+import HelixSystem
 internal import FoundationEssentials
 internal import Glibc
 package import HelixModel
@@ -83,7 +84,7 @@ package struct EditorTempFile: Sendable {
 
   /// Whether a directory is on a tmpfs or ramfs mount.
   private static func isInMemory(_ folder: String) -> Bool {
-    guard let mounts = try? String(contentsOfFile: "/proc/self/mounts", encoding: .utf8) else {
+    guard let mounts = LocalFile.text("/proc/self/mounts") else {
       return false
     }
     let path = URL(fileURLWithPath: folder).resolvingSymlinksInPath().path + "/"

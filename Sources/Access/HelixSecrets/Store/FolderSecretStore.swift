@@ -11,6 +11,8 @@ private import Synchronization
 package final class FolderSecretStore: SecretStore {
   let folder: String
   private let values = Mutex<[SecretName: SecretValue]>([:])
+  /// The files of the directory that Git tracks, which are listed once.
+  private let trackedFiles = Mutex<Set<String>?>(nil)
 
   package init(folder: String = "secrets") {
     self.folder = folder
@@ -52,10 +54,17 @@ package final class FolderSecretStore: SecretStore {
     } catch {
       throw PrivateFile.diagnostic(for: error, at: path)
     }
-    for file in Set(["\(root)/\(name.rawValue)", target]) where GitIndex.isTracked(file) {
+    guard !isTracked(name.rawValue), !isTracked(String(target.dropFirst(root.count + 1))) else {
       throw trackedError(path)
     }
     return SecretValue(try validatedContents(bytes, path: path))
+  }
+
+  private func isTracked(_ name: String) -> Bool {
+    trackedFiles.withLock { (files: inout Set<String>?) -> Bool in
+      files = files ?? GitWorkingTree.trackedFiles(in: folder)
+      return files?.contains(name) == true
+    }
   }
 
   /// Whether `name` is a plain file name; hidden files are excluded because editors and git create them.

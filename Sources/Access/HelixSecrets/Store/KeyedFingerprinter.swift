@@ -1,4 +1,3 @@
-internal import Crypto
 internal import Glibc
 package import HelixModel
 internal import HelixSystem
@@ -29,8 +28,8 @@ package struct KeyedFingerprinter: Fingerprinter {
 
   package func fingerprint(ofValue value: [UInt8]) -> String {
     let prefix = key.reveal() + [UInt8(ascii: ":")]
-    let inner = hexadecimal(SHA256.hash(data: prefix + value))
-    return hexadecimal(SHA256.hash(data: prefix + Array(inner.utf8)))
+    let inner = sha256(of: prefix + value)
+    return sha256(of: prefix + Array(inner.utf8))
   }
 
   package func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }
@@ -42,11 +41,6 @@ package struct KeyedFingerprinter: Fingerprinter {
   }
 
   package func isMissing(_ name: SecretName) -> Bool { secrets.isMissing(name) }
-}
-
-/// The SHA-256 of bytes, in lower-case hex.
-package func sha256(of bytes: [UInt8]) -> String {
-  hexadecimal(SHA256.hash(data: bytes))
 }
 
 let hexDigits = Array("0123456789abcdef".utf8)

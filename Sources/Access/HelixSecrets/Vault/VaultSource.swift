@@ -47,10 +47,12 @@ struct VaultSource: CustomStringConvertible {
 
   private func readPasswordFile() throws(Diagnostic) -> [UInt8] {
     guard !isFolder else { throw Diagnostic("the path is a directory, not a password file") }
-    guard let data = FileManager.default.contents(atPath: path) else {
-      throw Diagnostic(String(cString: strerror(errno)).lowercased())
+    do throws(SystemError) {
+      guard let bytes = try LocalFile.read(path) else { throw SystemError(code: ENOENT) }
+      return bytes.trimming { $0 == 0x20 || (0x09...0x0D).contains($0) }
+    } catch {
+      throw Diagnostic(error.reason.lowercased())
     }
-    return Array(data).trimming { $0 == 0x20 || (0x09...0x0D).contains($0) }
   }
 
   /// Runs the script; as in Ansible, a script named `*-client` receives the vault ID.

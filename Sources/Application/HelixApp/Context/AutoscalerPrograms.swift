@@ -1,3 +1,4 @@
+import HelixSystem
 import FoundationEssentials
 import HelixModel
 import HelixRun
@@ -13,13 +14,13 @@ func autoscalerPrograms() throws(Diagnostics) -> [LocalProgram] {
   for suffix in ["-x86_64", "-aarch64", ""] {
     let path = directory.appending(path: "helix-autoscaler\(suffix)").path
     guard FileManager.default.fileExists(atPath: path) else { continue }
-    guard let data = FileManager.default.contents(atPath: path) else {
+    guard let bytes = try? LocalFile.read(path) else {
       throw Diagnostics(
         Diagnostic(
           "cannot read \(path)",
           remedy: "make the file readable: \(.shell("chmod a+r \(shellQuoted(path))"))"))
     }
-    let file = ELFFile(bytes: Array(data))
+    let file = ELFFile(bytes: bytes)
     var program = LocalProgram(path: path, sha256: sha256(of: file.bytes))
     (program.architecture, program.glibcMinor) = (file.architecture, file.glibcMinor)
     programs.append(program)

@@ -72,9 +72,7 @@ extension SnapshotBucket {
     guard let key = object["Key"]?.text, key.hasPrefix(prefix),
       !key.dropFirst(prefix.count).contains("/"),
       let size = object["Size"]?.scalarText.flatMap({ Int($0) }), size > 0,
-      // Drop everything after the seconds. AWS appends +00:00, while other stores append a fraction and Z.
-      let changed = object["LastModified"]?.text?.prefix(19),
-      let saved = UTCTimestamp.seconds(String(changed))
+      let saved = object["LastModified"]?.text.flatMap(UTCTimestamp.seconds(_:))
     else { return nil }
     return EtcdSnapshot(
       location: "s3://\(name)/\(key)", size: size, saved: saved,

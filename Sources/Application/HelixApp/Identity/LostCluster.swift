@@ -114,7 +114,7 @@ package struct LostCluster {
     else { return false }
     guard let resetTime else { return true }
     let pem: [UInt8] = entry["certificate-authority-data"]?.text.flatMap { Base64.decode($0) } ?? []
-    return X509.notBefore(pem: String(decoding: pem, as: UTF8.self)) ?? .min > resetTime
+    return CertificateValidity(pem: String(decoding: pem, as: UTF8.self))?.start ?? .min > resetTime
   }
 }
 

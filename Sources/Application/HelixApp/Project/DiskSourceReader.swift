@@ -141,10 +141,13 @@ package final class DiskSourceReader: SourceReader {
       throw Diagnostic(
         "\"\(path)\" is a directory", remedy: "specify a file, or move the directory")
     }
-    guard let data = FileManager.default.contents(atPath: path) else {
-      throw Self.unreadableError(path, code: access(path, R_OK) == 0 ? EIO : errno)
+    let bytes: [UInt8]
+    do {
+      guard let contents = try LocalFile.read(path) else { return nil }
+      bytes = contents
+    } catch {
+      throw Self.unreadableError(path, code: error.code)
     }
-    let bytes = Array(data)
     // Skip the checksum of a machine-specific ansible.cfg, because another machine may apply the plan.
     guard path == "ansible.cfg" || !ansibleConfigurations.contains(path) else { return bytes }
     let sum = sha256(of: bytes)

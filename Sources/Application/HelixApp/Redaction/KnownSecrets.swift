@@ -1,3 +1,4 @@
+import HelixSystem
 import FoundationEssentials
 import HelixCluster
 package import HelixModel
@@ -74,7 +75,7 @@ package struct KnownSecrets {
     }
     // Scan cluster.yaml too: hook commands, chart values and comments may contain credentials.
     if let path = inventory.cluster?.location.file,
-      let text = try? String(contentsOfFile: path, encoding: .utf8)
+      let text = LocalFile.text(path)
     {
       found.add(yaml: text)
     }

@@ -1,3 +1,4 @@
+import HelixKubernetes
 import HelixCluster
 package import HelixModel
 package import HelixSpec
@@ -58,18 +59,11 @@ package struct OperatorPolicy: Sendable {
       commandPermissions + resourceTypes.compactMap { Self.permissionsByResourceType[$0] }
     let used: [Scope] = Scope.allCases.filter { scope in needed.contains { $0[scope] != nil } }
     let ids: [String] = used.map(\.statementID).uniqued()
-    let statements: [String] = ids.map { (id: String) -> String in
+    let statements: [ManifestValue] = ids.map { (id: String) -> ManifestValue in
       statement(id, used.filter { $0.statementID == id }, needed)
     }
-    return """
-      {
-        "Version": "2012-10-17",
-        "Statement": [
-      \(statements.joined(separator: ",\n").indented(by: 4))
-        ]
-      }
-
-      """
+    let document: ManifestValue = ["Version": "2012-10-17", "Statement": .list(statements)]
+    return JSONText.write(document.node(at: SourceLocation(file: ""))) + "\n"
   }
 
   /// A warning if IAM would reject the document as a managed policy.
@@ -135,25 +129,22 @@ extension OperatorPolicy {
 // MARK: - Statements
 
 extension OperatorPolicy {
-  private func statement(_ id: String, _ scopes: [Scope], _ needed: [Permissions]) -> String {
+  private func statement(_ id: String, _ scopes: [Scope], _ needed: [Permissions]) -> ManifestValue
+  {
     let actions: [String] = scopes.flatMap { (scope: Scope) -> [String] in
       needed.flatMap { $0[scope] ?? [] }
     }
     let arns: [String] = scopes.flatMap { resources(of: $0) }
-    let conditions: [String] = scopes.compactMap { condition(of: $0) }
-    var fields = [
-      "\"Sid\": \(quoted(id))", "\"Effect\": \"Allow\"",
-      "\"Action\": \(Self.jsonStringOrArray(actions.sorted()))",
-      "\"Resource\": \(Self.jsonStringOrArray(arns))",
+    return [
+      "Sid": .text(id), "Effect": "Allow", "Action": Self.stringOrArray(actions.sorted()),
+      "Resource": Self.stringOrArray(arns),
+      "Condition": scopes.lazy.compactMap { condition(of: $0) }.first ?? .absent,
     ]
-    fields += conditions.map { "\"Condition\": \($0)" }
-    return "{\n\(fields.joined(separator: ",\n").indented(by: 2))\n}"
   }
 
-  private static func jsonStringOrArray(_ texts: [String]) -> String {
-    let items: [String] = texts.uniqued().map { quoted($0) }
-    if items.count == 1 { return items[0] }
-    return "[\n\(items.joined(separator: ",\n").indented(by: 2))\n]"
+  private static func stringOrArray(_ texts: [String]) -> ManifestValue {
+    let items: [ManifestValue] = texts.uniqued().map(ManifestValue.text)
+    return items.count == 1 ? items[0] : .list(items)
   }
 
   /// A wildcard pattern that matches all of the cluster's stacks, including the stacks of removed targets.
@@ -227,22 +218,22 @@ extension OperatorPolicy {
     return services
   }
 
-  private func condition(of scope: Scope) -> String? {
+  private func condition(of scope: Scope) -> ManifestValue? {
     switch scope {
     case .viaCloudFormation:
-      return Self.conditionJSON(
+      return Self.condition(
         "ForAnyValue:StringEquals", "aws:CalledVia", ["cloudformation.amazonaws.com"])
     case .instances:
-      return Self.conditionJSON(
+      return Self.condition(
         "StringLike", "ec2:ResourceTag/aws:autoscaling:groupName", [stackNamePattern])
     case .diskTags:
-      return Self.conditionJSON("StringEquals", "ec2:CreateAction", ["CreateSnapshot"])
+      return Self.condition("StringEquals", "ec2:CreateAction", ["CreateSnapshot"])
     case .keptDisks:
-      return Self.conditionJSON(
+      return Self.condition(
         "StringLike", "ec2:ResourceTag/\(DiskSnapshot.stackTag)", [stackNamePattern])
     case .dns:
       // This condition also allows read requests, because `ForAllValues` is true if the key is absent.
-      return Self.conditionJSON(
+      return Self.condition(
         "ForAllValues:StringEquals", "route53:ChangeResourceRecordSetsNormalizedRecordNames",
         dnsRecords.map { Self.normalizedRecordName($0.name) })
     case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .logs,
@@ -252,10 +243,10 @@ extension OperatorPolicy {
     }
   }
 
-  private static func conditionJSON(_ comparison: String, _ key: String, _ values: [String])
-    -> String
+  private static func condition(_ comparison: String, _ key: String, _ values: [String])
+    -> ManifestValue
   {
-    "{ \(quoted(comparison)): { \(quoted(key)): \(flowList(values.uniqued())) } }"
+    [comparison: [key: .list(values.uniqued().map(ManifestValue.text))]]
   }
 
   /// Returns a record name as Route 53 passes it to IAM: in lower case, without the final dot, and with an octal escape

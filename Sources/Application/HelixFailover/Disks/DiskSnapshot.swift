@@ -31,8 +31,7 @@ struct DiskSnapshot: Sendable {
     owner = Disk.Owner(AWSTags(node))
     batch = AWSTags(node)[Self.batchTag]
     state = text("state")
-    // Version 2 of the aws CLI prints an offset instead of "Z".
-    started = UTCTimestamp.seconds(text("started").replacing("+00:00", with: "Z"))
+    started = UTCTimestamp.seconds(text("started"))
   }
 
   /// Returns the fact that lists the snapshots of a target, the oldest first.

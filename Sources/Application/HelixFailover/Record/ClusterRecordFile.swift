@@ -59,9 +59,9 @@ struct ClusterRecordFile: ClusterRecordStore {
       throw accessError(answer.errors)
     }
     guard let version = try JSONReader.read(answer.output).mapping?["ETag"]?.text,
-      let body = FileManager.default.contents(atPath: file.path)
+      let body = try LocalFile.read(file.path)
     else { throw accessError("cannot parse the output of the aws CLI") }
-    return Self.decode(body, version: version)
+    return Self.decode(Data(body), version: version)
   }
 
   /// Decodes a stored record, and migrates it to the current format.

@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixKubernetes
 import HelixModel
 import HelixSpec
@@ -23,7 +24,7 @@ extension ClusterChecks {
     guard let schedule = target.target.restore?.veleroSchedule,
       let location = backupLocation(of: schedule)
     else { return [] }
-    let host = OnSiteServices.host(of: location.url)
+    let host = urlAuthority(of: location.url).host
     let servers = workloads(serving: host, from: schedule.namespace)
     let evidence: String? =
       servers.isEmpty

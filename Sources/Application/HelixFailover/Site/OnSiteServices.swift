@@ -20,28 +20,13 @@ struct OnSiteServices {
 
   /// Returns why a URL or `HOST:PORT` appears to be at the primary site; nil if it does not.
   func evidence(for url: String) -> String? {
-    let host = Self.host(of: url)
+    let host = urlAuthority(of: url).host
     guard !host.isEmpty else { return nil }
-    if siteHosts.contains(where: { Self.host(of: $0) == host }) {
+    if siteHosts.contains(where: { urlAuthority(of: $0).host == host }) {
       return "\(host) is a host of the inventory or the cluster's endpoint"
     }
     guard isPrivateHost(host) else { return nil }
     return "\(host) is not a public \(IPAddress(host) == nil ? "DNS name" : "address")"
-  }
-
-  /// Returns the host in lower case, without credentials, port, brackets or final dot.
-  static func host(of url: String) -> String {
-    var rest: Substring = url[...]
-    if let scheme = rest.firstRange(of: "://") { rest = rest[scheme.upperBound...] }
-    rest = rest.prefix { $0 != "/" }
-    if let mark = rest.lastIndex(of: "@") { rest = rest[mark...].dropFirst() }
-    if rest.hasPrefix("[") {
-      rest = rest.dropFirst().prefix { $0 != "]" }
-    } else if IPAddress(rest) == nil {
-      rest = rest.prefix { $0 != ":" }
-    }
-    if rest.hasSuffix(".") { rest = rest.dropLast() }
-    return rest.lowercased()
   }
 
   private func bucketWarning(_ cluster: ClusterSpec, _ inventory: Inventory) -> Diagnostic? {

@@ -86,7 +86,7 @@ struct PlanCommand: AsyncParsableCommand {
   /// Protects a playbook that follows an output option whose own value was omitted.
   private func refuseReplacingYAML(at path: String) throws(Diagnostics) {
     guard ProjectOptions.isPlaybook(path),
-      let first = FileManager.default.contents(atPath: path)?.first, first != UInt8(ascii: "{")
+      let first = try? LocalFile.read(path)?.first, first != UInt8(ascii: "{")
     else { return }
     throw Diagnostics(
       Diagnostic(

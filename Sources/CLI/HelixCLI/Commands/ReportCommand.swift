@@ -54,9 +54,9 @@ struct ReportCommand: AsyncParsableCommand {
   /// Any existing file counts as a saved plan unless its first line is an event, which identifies a run record.
   private var isSavedPlan: Bool {
     struct Line: Decodable { let event: String }
-    guard !source.hasSuffix(".jsonl"), let data = FileManager.default.contents(atPath: source)
+    guard !source.hasSuffix(".jsonl"), let bytes = try? LocalFile.read(source, limit: 256 << 20)
     else { return false }
-    let first = data.prefix { $0 != UInt8(ascii: "\n") }
+    let first = Data(bytes.prefix { $0 != UInt8(ascii: "\n") })
     return (try? JSONDecoder().decode(Line.self, from: first)) == nil
   }
 

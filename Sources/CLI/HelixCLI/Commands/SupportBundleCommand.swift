@@ -56,7 +56,8 @@ struct SupportBundleCommand: AsyncParsableCommand {
       }
       let collector = try SupportCollector(cluster, selection, renderer: SupportBundleText())
       let now = SystemClock().wallTime
-      let name = "support-bundle-\(UTCTime(milliseconds: now).compact)"
+      let name =
+        "support-bundle-\(UTCTimestamp.compactText(milliseconds: now))"
       let path = output ?? "\(name).tar.gz"
       try TarArchive.checkDestination(path)
       let store = SecretsContext(selection.inventory).store(directory: secrets.secrets)

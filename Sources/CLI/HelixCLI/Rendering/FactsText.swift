@@ -114,7 +114,7 @@ extension FactsText {
   }
 
   private func clockDescription(_ clock: HostFacts.Clock) -> String {
-    let time = "\(UTCTime(milliseconds: Int64(clock.time) * 1000).text.prefix(19))Z"
+    let time = UTCTimestamp.text(seconds: Int(clock.time))
     guard let offset = clock.offset else { return time }
     // Treat offsets of up to 2 seconds as in sync, because network latency can cause them.
     guard abs(offset) > 2 else { return "\(time), in sync with this machine" }

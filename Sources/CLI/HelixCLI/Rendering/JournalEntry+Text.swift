@@ -27,7 +27,7 @@ extension JournalEntry {
   }
 
   private func lines(source: String, message: String) -> [String] {
-    let prefix = "\(UTCTime(milliseconds: Int64(time / 1000)).text) \(printable(source)): "
+    let prefix = "\(UTCTimestamp.text(milliseconds: Int64(time / 1000))) \(printable(source)): "
     var lines = message.utf8.split(
       separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     if lines.count > 1, lines.last?.isEmpty == true { lines.removeLast() }

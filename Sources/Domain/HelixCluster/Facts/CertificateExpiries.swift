@@ -9,11 +9,7 @@ package struct CertificateExpiry: Sendable, Hashable {
   package var expiresAt: Int
 
   /// The expiry date, such as `2027-01-31`.
-  package var expiryDate: String {
-    let date = CalendarDate(daysSince1970: expiresAt / 86_400)
-    return [date.year, date.month, date.day].map { String($0).zeroPadded(to: 2) }
-      .joined(separator: "-")
-  }
+  package var expiryDate: String { String(UTCTimestamp.text(seconds: expiresAt).prefix(10)) }
 }
 
 /// The expiry times of k3s's certificates on a host; only certificates are read, never their keys.
@@ -67,7 +63,9 @@ package struct CertificateExpiries: Sendable, Hashable {
     for line in lines.all("certificate") {
       let cells = words(of: line)
       guard let file = cells.first else { continue }
-      if cells.count > 1, let ends = Base64.decode(cells[1]).flatMap(X509.notAfter) {
+      if cells.count > 1,
+        let ends = Base64.decode(cells[1]).flatMap(CertificateValidity.init(der:))?.end
+      {
         expiries.entries.append(CertificateExpiry(file: file, expiresAt: ends))
       } else {
         expiries.unreadableFiles.append(file)

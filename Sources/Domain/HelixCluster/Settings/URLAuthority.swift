@@ -1,11 +1,12 @@
+import FoundationEssentials
 import HelixModel
 
-/// Returns the host and port of a URL, with the host lowercased and IPv6 brackets removed.
+/// Returns the host and port of a URL, `HOST:PORT` or address; the host is empty if the text is none of them.
+///
+/// The host is in lower case, without brackets or a final dot.
 package func urlAuthority(of url: String) -> (host: String, port: String?) {
-  let rest = url.firstRange(of: "://").map { url[$0.upperBound...] } ?? url[...]
-  let authority = (rest.split(separator: "@").last ?? "").prefix { $0 != "/" }
-  let end = authority.lastIndex(of: "]") ?? authority.startIndex
-  let colon = authority[end...].firstIndex(of: ":")
-  let host = authority[..<(colon ?? authority.endIndex)].filter { $0 != "[" && $0 != "]" }
-  return (host.lowercased(), colon.map { String(authority[$0...].dropFirst()) })
+  guard !isIPAddress(url) else { return (url.lowercased(), nil) }
+  let parts: URLComponents? = URLComponents(string: url.contains("://") ? url : "//\(url)")
+  let host: String = (parts?.host ?? "").filter { $0 != "[" && $0 != "]" }
+  return (host.dropLast { $0 == "." }.lowercased(), parts?.port.map(String.init))
 }

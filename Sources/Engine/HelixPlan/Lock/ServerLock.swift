@@ -131,7 +131,7 @@ package struct RunIdentity: Hashable, Sendable, Codable {
   package let pid: Int
   /// The subcommand that the operator ran: `apply`.
   package let command: String
-  /// The start time in the format of `UTCTime.text`, for display only.
+  /// The start time in the format of `UTCTimestamp.text(milliseconds:)`, for display only.
   package let started: String
   /// An identifier that distinguishes this process from later processes with the same PID.
   package let process: String

@@ -5,11 +5,12 @@ package import HelixPlan
 extension RunIdentity {
   /// Returns a new identity for this process, which is running `command`.
   package static func current(_ command: String) -> RunIdentity {
-    let now = UTCTime(milliseconds: SystemClock().wallTime)
+    let now: Int64 = SystemClock().wallTime
+    let time: String = UTCTimestamp.compactText(milliseconds: now)
     return RunIdentity(
-      id: "\(now.compact)-\(getpid())-\(randomNonce().prefix(6))", user: sanitizedLine(userName()),
+      id: "\(time)-\(getpid())-\(randomNonce().prefix(6))", user: sanitizedLine(userName()),
       host: sanitizedLine(hostName()), pid: Int(getpid()), command: sanitizedLine(command),
-      started: now.text,
+      started: UTCTimestamp.text(milliseconds: now),
       process: LocalProcess.signature(of: getpid()) ?? "")
   }
 }

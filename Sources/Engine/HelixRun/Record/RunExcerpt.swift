@@ -31,14 +31,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
   }
 
   /// The start time in seconds since 1970; nil if `started` is not a time.
-  package var startTime: Int? {
-    var text: [UInt8] = Array(started.utf8)
-    guard text.count == 16 else { return nil }
-    for (index, separator) in [(13, ":"), (11, ":"), (6, "-"), (4, "-")] {
-      text.insert(contentsOf: separator.utf8, at: index)
-    }
-    return UTCTimestamp.seconds(String(decoding: text, as: UTF8.self))
-  }
+  package var startTime: Int? { UTCTimestamp.seconds(compact: started) }
 
   /// Removes the cluster's name, so that the summary is no evidence of which cluster a server belongs to.
   package mutating func removeClusterName() { start?.cluster = nil }

@@ -11,7 +11,7 @@ package enum RunLock {
   package struct Holder: Hashable, Sendable, Codable {
     package var pid: Int
     package var host: String
-    /// The start time in the format of `UTCTime.text`.
+    /// The start time in the format of `UTCTimestamp.text(milliseconds:)`.
     package var started: String
   }
 
@@ -40,7 +40,7 @@ package enum RunLock {
       let value = try await FileLock.withLock(path) { file in
         let holder = Holder(
           pid: Int(getpid()), host: hostName(),
-          started: UTCTime(milliseconds: clock.wallTime).text)
+          started: UTCTimestamp.text(milliseconds: clock.wallTime))
         ftruncate(file, 0)
         try? LocalFile.write((try? JSONEncoder().encode(holder)) ?? Data(), to: file)
         return try await work()

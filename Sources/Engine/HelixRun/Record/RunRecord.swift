@@ -12,7 +12,7 @@ package actor RunRecord: EventSink {
   /// One line of the record.
   package struct Line: Hashable, Sendable {
     package let version: Int
-    /// The time of the event in the format of `UTCTime.text`.
+    /// The time of the event in the format of `UTCTimestamp.text(milliseconds:)`.
     package let time: String
     package let event: Event
     /// The version of the program that wrote the record, on `run-started` lines.
@@ -52,7 +52,7 @@ package actor RunRecord: EventSink {
     let runs = "\(folder)/runs"
     try StateDirectory.createPrivateDirectory(runs)
     try StateDirectory.prepare(folder)
-    let started = UTCTime(milliseconds: clock.wallTime).compact
+    let started = UTCTimestamp.compactText(milliseconds: clock.wallTime)
     let path = "\(runs)/\(started)-\(getpid()).jsonl"
     let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else {
@@ -93,7 +93,7 @@ package actor RunRecord: EventSink {
   private func append(_ event: Event) {
     excerpt.apply(event)
     var line = Line(
-      version: Self.currentVersion, time: UTCTime(milliseconds: clock.wallTime).text,
+      version: Self.currentVersion, time: UTCTimestamp.text(milliseconds: clock.wallTime),
       event: event)
     if case .runStarted = event {
       line.buildVersion = Build.version

@@ -60,7 +60,7 @@ package struct RunTimeline: Sendable {
     startTime = lines.first?.time
     var previous: Int?
     for line in lines {
-      if let time = UTCTime.milliseconds(of: line.time) {
+      if let time = UTCTimestamp.milliseconds(line.time) {
         // Ignore negative intervals, because the wall clock may have been set back during the run.
         seconds += Double(max(0, time - (previous ?? time))) / 1000
         previous = time

@@ -192,8 +192,7 @@ private struct ConfigurationLine {
     var sections: [String] = []
     // The indentation of the previous setting; nil if no continuation line can follow.
     var indentation: Int?
-    // Strip any byte order mark, so that the first section header is recognized.
-    let lines = String(String.UnicodeScalarView(text.unicodeScalars.drop { $0 == "\u{FEFF}" }))
+    let lines = text.withoutByteOrderMark
       .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     for (number, whole) in lines.enumerated() {
       let comment = [" ;", "\t;"].compactMap { whole.firstRange(of: $0)?.lowerBound }.min()

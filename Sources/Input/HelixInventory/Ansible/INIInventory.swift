@@ -27,10 +27,10 @@ struct INIInventory {
   }
 
   mutating func read(_ text: String) {
-    // Skip the byte order mark that some editors add.
-    let text: String = text.first == "\u{FEFF}" ? String(text.dropFirst()) : text
     // Ansible also ends a line at a lone CR.
-    let lines = text.replacing("\r\n", with: "\n").split(omittingEmptySubsequences: false) {
+    let lines = text.withoutByteOrderMark.replacing("\r\n", with: "\n").split(
+      omittingEmptySubsequences: false
+    ) {
       $0 == "\n" || $0 == "\r"
     }
     for (number, line) in lines.enumerated() {

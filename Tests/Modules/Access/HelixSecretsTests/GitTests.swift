@@ -45,6 +45,14 @@ struct GitTests {
     _ = try store.value(of: SecretName("token"))
   }
 
+  @Test("detects a tracked secret file in an index of version 4, which compresses paths")
+  func compressedIndex() throws {
+    try scratch.write("x", to: "project/secrets/a")
+    try runGit("add", "-f", "project/secrets")
+    try runGit("update-index", "--index-version", "4")
+    #expect(throws: Diagnostic.self) { try store.value(of: SecretName("token")) }
+  }
+
   @Test("detects a tracked secret file in a linked git worktree")
   func worktree() throws {
     try scratch.write("x", to: "project/other")

@@ -97,7 +97,8 @@ struct ImportedValuesTests {
   func skipsInvalidEndpoint() throws {
     let result = try observe(
       ObservedHost("m1", "server --tls-san k3s_api"),
-      ObservedHost("w1", "agent --server https://canary:a/b@k3s_api:6443"))
+      ObservedHost("w1", "agent --server https://canary:a%2Fb@k3s_api:6443"),
+      ObservedHost("w2", "agent --server https://canary:a/b@no-url:6443"))
     #expect(result.notes == ["nodes join through k3s_api, which is not imported as k3s.endpoint"])
   }
 

@@ -98,12 +98,17 @@ struct StatusBackupTests {
     }
   }
 
-  @Test("parses only UTC timestamps")
+  @Test("parses timestamps with or without a time zone")
   func timestamps() {
-    for text in ["2023-11-14T22:13:20Z", "2023-11-14T22:13:20", "2023-11-14T22:13:20.999Z"] {
+    for text in [
+      "2023-11-14T22:13:20Z", "2023-11-14T22:13:20", "2023-11-14T22:13:20.999Z",
+      "2023-11-14T22:13:20+00:00", "2023-11-14T17:13:20-05:00", "2023-11-14T23:13:20.1+01:00",
+    ] {
       #expect(UTCTimestamp.seconds(text) == StatusCase.now, "\(text)")
     }
-    for text in ["", "2023-11-14", "2023-11-14T22:13:20-05:00", "2023-11-14T22:13:20.1+01:00"] {
+    for text in [
+      "", "2023-11-14", "2023-13-14T22:13:20Z",
+    ] {
       #expect(UTCTimestamp.seconds(text) == nil, "\(text)")
     }
   }

@@ -87,14 +87,14 @@ struct StatusFactsTests {
   @Test("truncated or corrupt certificates do not crash the parser")
   func brokenCertificates() throws {
     let certificate = try #require(Base64.decode(StatusSamples.oneYearCertificate))
-    #expect(X509.notAfter(certificate) == 1_730_419_200)
+    #expect(CertificateValidity(der: certificate)?.end == 1_730_419_200)
     for length in 0..<certificate.count where length < 120 {
-      #expect(X509.notAfter(Array(certificate.prefix(length))) == nil)
+      #expect(CertificateValidity(der: Array(certificate.prefix(length)))?.end == nil)
     }
     for index in certificate.indices {
       var corrupted = certificate
       corrupted[index] = 0xFF
-      _ = X509.notAfter(corrupted)
+      _ = CertificateValidity(der: corrupted)?.end
     }
   }
 

@@ -120,7 +120,7 @@ package struct ExampleRollout: Sendable {
   /// Returns the text of a run record.
   package static func record(_ events: [(time: Double, event: Event)]) throws -> String {
     try events.map { time, event in
-      let time = UTCTime(milliseconds: 1_798_000_000_000 + Int64(time * 1000)).text
+      let time = UTCTimestamp.text(milliseconds: 1_798_000_000_000 + Int64(time * 1000))
       let line = RunRecord.Line(version: 1, time: time, event: event)
       return String(decoding: try line.jsonLine(), as: UTF8.self)
     }.joined()

@@ -48,7 +48,7 @@ enum JSONScalarEncoder {
   /// Returns nil if JSON cannot represent the value.
   static func encode(_ value: SOPSValue) -> [UInt8]? {
     switch value {
-    case .text(let text): UTF8ScalarDecoder.isValid(text) ? JSONString.quoted(text) : nil
+    case .text(let text): UTF8.isValid(text) ? JSONString.quoted(text) : nil
     case .integer(let number): Array(String(number).utf8)
     case .number(let number): number.isFinite ? Array(number.plainDecimal.utf8) : nil
     case .boolean(let flag): Array((flag ? "true" : "false").utf8)

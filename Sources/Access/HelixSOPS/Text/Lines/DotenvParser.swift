@@ -3,17 +3,16 @@ import HelixYAML
 /// Parses dotenv as SOPS does, without trimming whitespace or removing quotes.
 enum DotenvParser {
   static let metadataPrefix = Array("sops_".utf8)
-  static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
   static let byteOrderMarkSummary = "the file starts with a byte-order mark"
   private static let byteOrderMarkReason =
     "SOPS reads it as part of the first line; save the file as UTF-8 without it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
-    guard UTF8ScalarDecoder.isValid(bytes) else {
+    guard UTF8.isValid(bytes) else {
       throw ParseError("the file is not valid UTF-8", at: 0)
     }
     var lines = LineItemCollector(bytes, file: file)
-    if bytes.starts(with: byteOrderMark) {
+    if bytes.byteOrderMarkLength > 0 {
       lines.reportUnsupported(byteOrderMarkSummary, because: byteOrderMarkReason, at: 0)
     }
     var start = 0
@@ -33,7 +32,7 @@ enum DotenvParser {
       return try lines.add(comment: Array(bytes[text]), in: [nil], at: line)
     }
     guard let equals = bytes[line].firstIndex(of: UInt8(ascii: "=")) else {
-      let isMarked = line.lowerBound == 0 && bytes.starts(with: byteOrderMark)
+      let isMarked = line.lowerBound == 0 && bytes.byteOrderMarkLength > 0
       throw ParseError(
         isMarked ? "\(byteOrderMarkSummary), and \(byteOrderMarkReason)" : "a line has no \"=\"",
         at: line.lowerBound)

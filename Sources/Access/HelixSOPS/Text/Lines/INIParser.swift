@@ -16,7 +16,7 @@ struct INIParser {
   static let droppedReason = "the INI parser that SOPS uses (go-ini) would drop it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
-    guard UTF8ScalarDecoder.isValid(bytes) else {
+    guard UTF8.isValid(bytes) else {
       throw ParseError("the file is not valid UTF-8", at: 0)
     }
     var parser = INIParser(bytes: bytes, file: file)
@@ -27,7 +27,7 @@ struct INIParser {
   private init(bytes: [UInt8], file: String) {
     self.bytes = bytes
     lines = LineItemCollector(bytes, file: file)
-    if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { position = 3 }
+    position = bytes.byteOrderMarkLength
   }
 
   private mutating func parse() throws(ParseError) {

@@ -83,7 +83,7 @@ struct LineBasedFileEditor {
     let text = StringValueEncoder.text(of: value)
     guard value != current, .text(text) != current else { return }
     let itemPosition = body.itemPositions[index]
-    guard UTF8ScalarDecoder.isValid(text) else {
+    guard UTF8.isValid(text) else {
       throw source.makeError(
         "the value is not valid UTF-8", because: "this file format does not support binary data",
         at: index)

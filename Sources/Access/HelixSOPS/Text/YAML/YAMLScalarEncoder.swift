@@ -43,7 +43,7 @@ enum YAMLScalarEncoder {
   }
 
   private static func encode(_ text: [UInt8], at position: Position) -> Encoded {
-    guard UTF8ScalarDecoder.isValid(text) else {
+    guard UTF8.isValid(text) else {
       return .inline(Array("!!binary \"\(Base64.encode(text))\"".utf8))
     }
     switch position.style {

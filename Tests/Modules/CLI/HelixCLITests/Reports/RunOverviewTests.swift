@@ -72,7 +72,8 @@ struct RunOverviewTests {
   @Test("the HTML report shows the result first, followed by the cause and the rollback")
   func report() throws {
     let lines = try rollbackEvents().map { time, event in
-      RunRecord.Line(version: 1, time: UTCTime(milliseconds: Int64(time * 1000)).text, event: event)
+      RunRecord.Line(
+        version: 1, time: UTCTimestamp.text(milliseconds: Int64(time * 1000)), event: event)
     }
     var rest = RunReport(timeline: RunTimeline(lines), isRunning: false).page.html[...]
     for part in [

@@ -160,7 +160,7 @@ struct RunRecordTests {
         "2100-03-01T00:00:00.001Z", "1969-12-31T23:59:59.999Z",
       ]))
   func times(milliseconds: Int64, text: String) {
-    #expect(UTCTime(milliseconds: milliseconds).text == text)
+    #expect(UTCTimestamp.text(milliseconds: milliseconds) == text)
   }
 }
 
