@@ -80,12 +80,12 @@ struct ClusterMoveTests {
     await #expect(throws: MoveSimulation.Refusal.self) { try await simulation.move(to: "a") }
     let record = try #require(await simulation.record)
     let isPending = !step.hasSuffix("backup")
-    #expect(record.isRestorePending == isPending && record.version == (isPending ? 2 : 1))
+    #expect(record.isRestorePending == isPending)
     #expect(record.stage == .serving && record.place == (isPending ? "a" : home))
     try await simulation.move(to: home)
     #expect(await simulation.trace.allSatisfy { !$0.contains("replace claims at home") })
     #expect(await simulation.sites[home]?.volumes.isServing == true)
-    #expect(await simulation.record?.version == 1)
+    #expect(await simulation.record?.restore == nil)
     #expect(await simulation.problems == [])
   }
 

@@ -14,7 +14,7 @@ struct RecordedCATests {
     record.place = "eks"
     record.updateCAHash(reported: ["reinstalled"])
     let stored = try JSONDecoder().decode(ClusterRecord.self, from: JSONEncoder().encode(record))
-    #expect(stored.caHash == "rebuilt" && stored.version == 1)
+    #expect(stored.caHash == "rebuilt")
   }
 
   @Test("causes a warning while it is missing or outdated, if a drill can store it")

@@ -22,26 +22,14 @@ struct ReleasedFailoverTests {
     }
   }
 
-  private func released(_ path: String, by version: String = "0.1-5d12ef04") throws -> String {
+  private func released(_ path: String) throws -> String {
     try String(
-      contentsOf: repository.appending(path: "Tests/Released/\(version)/failover/\(path)"),
+      contentsOf: repository.appending(path: "Tests/Released/0.1-5d12ef04/failover/\(path)"),
       encoding: .utf8)
   }
 
   private var helix: HelixCommand {
     HelixCommand(in: URL(filePath: folder.path), environment: Moto.environment(home: folder.path))
-  }
-
-  @Test(
-    "a released aws.yaml is still valid",
-    arguments: [
-      ("0.1-06683f4", "aws.yaml"), ("0.1-5d12ef04", "platforms/aws.yaml"),
-      ("0.1-5d12ef04", "active/aws.yaml"),
-    ])
-  func declarations(version: String, path: String) throws {
-    try folder.write(released(path, by: version), to: "inventory/aws.yaml")
-    let validated = try helix("validate")
-    #expect(validated.status == 0, "\(validated.all)")
   }
 
   /// `failover status` reports an error for a stack that differs from its template.

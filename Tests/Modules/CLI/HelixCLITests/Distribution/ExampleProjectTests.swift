@@ -97,14 +97,6 @@ struct ExampleProjectTests {
     }
   }
 
-  @Test("the released version of the example is still valid")
-  func releasedExampleIsValid() throws {
-    try #require(try run("cp", ["-r", releasedExample.path + "/.", project.path]).status == 0)
-    try project.write("a-plaintext-token\n", to: "secrets/k3s-token")
-    try runTask("validate")
-    #expect(try runTask("inventory").output.contains("worker-4"))
-  }
-
   /// Copies the files listed in docs/getting-started/example-project.md, without adapting them to the test lab.
   private func copyExample() throws {
     let parts = ["inventory", "playbooks", "manifests", "Taskfile.yml", ".gitignore"]

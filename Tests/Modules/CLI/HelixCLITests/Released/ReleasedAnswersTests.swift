@@ -1,3 +1,4 @@
+import HelixSystem
 import Foundation
 import HelixApp
 import HelixModel
@@ -26,6 +27,9 @@ struct ReleasedAnswersTests {
     static let version2 = Release(
       name: "0.2-ab208e9d", agentCount: 1,
       tokenFingerprint: "2c83b94fbd0ff29c732072d1c058b1ae6efc4ef0a7568a66f79c0e43417aeca4")
+    static let version3 = Release(
+      name: "0.3-a90082fd", agentCount: 1,
+      tokenFingerprint: "eee3961e6f5a2e707cf27fa3a69cd08156807c951ff29aa5e2c4098417d266fc")
   }
 
   /// A fingerprinter that returns the recorded fingerprint of the cluster token.
@@ -64,7 +68,8 @@ struct ReleasedAnswersTests {
   }
 
   @Test(
-    "plans restarts only if a setting changes", arguments: [Release.version1, .version2], [50, 45])
+    "plans restarts only if a setting changes",
+    arguments: [Release.version1, .version2, .version3], [50, 45])
   func restarts(release: Release, threshold: Int) throws {
     let plan = try plan(cluster(lowThreshold: threshold), release, facts(of: release))
     #expect(plan.refusals == [] && plan.deferred.isEmpty)

@@ -202,7 +202,10 @@ struct ReportTests {
 
   @Test(
     "renders saved plans and run records from earlier releases",
-    arguments: [("0.1-06683f4", 2), ("0.1-df6397a0", 7), ("0.1-4621a412", 7), ("0.2-ab208e9d", 4)])
+    arguments: [
+      ("0.1-06683f4", 2), ("0.1-df6397a0", 7), ("0.1-4621a412", 7), ("0.2-ab208e9d", 4),
+      ("0.3-a90082fd", 4),
+    ])
   func filesFromEarlierReleases(version: String, hosts: Int) throws {
     let directory = repository.appending(path: "Tests/Released/\(version)")
       .path
