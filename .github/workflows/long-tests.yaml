@@ -34,6 +34,7 @@ jobs:
           - current-k3s
           - released
           - released-0.2
+          - released-0.3
           - outages
           - failover
           - failover-applications

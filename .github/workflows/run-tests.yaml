@@ -18,7 +18,7 @@ jobs:
       LAB_K3S_VERSION: ${{ inputs.k3s }}
     steps:
       - uses: actions/checkout@v6
-        # The groups `released` and `released-0.2` build earlier commits.
+        # The `released` groups build earlier commits.
         with: { fetch-depth: 0 }
       - name: Install Swift
         run: |

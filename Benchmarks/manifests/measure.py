@@ -4,7 +4,6 @@ import argparse
 import os
 import pathlib
 import platform
-import shutil
 import statistics
 import subprocess
 import tempfile
@@ -66,19 +65,16 @@ def main() -> None:
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
-        for part in ("inventory", "playbooks"):
-            shutil.copytree(ROOT / "Tests/Released/0.1-5d12ef04/example" / part, folder / part)
-        (folder / ".lab").symlink_to(options.lab)
-        (folder / "secrets").mkdir()
-        (folder / "secrets/k3s-token").write_text("token-of-a-benchmark\n")
-        (folder / "secrets/k3s-token").chmod(0o600)
+        example = [ROOT / "Tests/Lab/example", "--no-apps", "--set-up", BINARY, folder, options.lab]
+        subprocess.run(example, check=True, capture_output=True)
         (folder / "inventory/hosts.yaml").write_text(HOSTS)
         with (folder / "inventory/cluster.yaml").open("a") as cluster:
             cluster.write("\nmanifests: { files: [manifests] }\n")
         (folder / "manifests").mkdir()
         (folder / "playbooks/objects.yaml").write_text(PLAY)
         reach = [ROOT / "Tests/Lab/lab", "run", "--name", "bench", "--dir", options.lab, "--"]
-        helix = [*reach, "env", f"XDG_CACHE_HOME={options.lab}/cache", BINARY]
+        homes = [f"XDG_CACHE_HOME={options.lab}/cache", f"XDG_CONFIG_HOME={options.lab}/config"]
+        helix = [*reach, "env", *homes, BINARY]
         apply = [*helix, "apply", "--auto-approve"]
         plan = [*helix, "plan"]
         (folder / "manifests/maps.yaml").write_text(manifest(0))

@@ -9,8 +9,8 @@ import RecordedHosts
 /// Measures the time and memory needed to plan many hosts, using the recorded facts of a few.
 ///
 /// usage: planner-scale ANSWERS PLAYBOOKS HOSTS... | planner-scale pool ANSWERS
-/// ANSWERS is the file that `helix-infra plan --keep-answers` wrote for Tests/Released/0.1-5d12ef04/example, with bare hosts or with a
-/// running cluster. Times are CPU times.
+/// ANSWERS is the file that `helix-infra plan --keep-answers` wrote for bare hosts or for a running
+/// cluster. Times are CPU times.
 @main
 enum PlannerScale {
   static func main() throws {
@@ -36,8 +36,7 @@ enum PlannerScale {
   private static func measurePool(_ answers: String) throws {
     let recorded = try JSONDecoder().decode(
       Observation.self, from: Data(contentsOf: URL(fileURLWithPath: answers)))
-    let inventory = RecordedInventory(hosts: 1, recorded: recorded, playbooks: "playbooks")
-    let ratio = try PoolScale.measure(recorded, fingerprints: inventory.fingerprints)
+    let ratio = try PoolScale.measure(recorded)
     printLine("a pool of 500 machines costs a plan \(decimal(ratio)) times what one of 50 does")
     if ratio > 12 { exit(1) }
   }

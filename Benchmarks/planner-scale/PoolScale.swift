@@ -1,3 +1,4 @@
+import RecordedHosts
 import Foundation
 import HelixApp
 import HelixCLI
@@ -13,11 +14,12 @@ enum PoolScale {
   private static let rounds = 9
 
   /// Returns the ratio of the two times, using the fastest of several rounds because the machine may be busy.
-  static func measure(_ recorded: Observation, fingerprints: KeyedFingerprinter) throws -> Double {
+  static func measure(_ recorded: Observation) throws -> Double {
+    let example = RecordedInventory(hosts: 5, recorded: Observation(), playbooks: "playbooks")
     var fastest: [Int: Double] = [:]
     for _ in 0..<rounds {
       for count in [50, 500] {
-        let inventory = PoolInventory(machines: count)
+        let inventory = PoolInventory(machines: count, project: example)
         let observation = replicate(recorded, machines: count)
         let start = clock()
         let project = try Project.load(
@@ -25,7 +27,7 @@ enum PoolScale {
           catalogue: .all,
           reader: inventory)
         let plan = try Planner.plan(
-          project.desired, observation: observation, fingerprints: fingerprints)
+          project.desired, observation: observation, fingerprints: example.fingerprints)
         let text = PlanText().render(plan, hostCount: project.hosts.count)
         let seconds = Double(clock() - start) / Double(CLOCKS_PER_SEC)
         guard text.contains("\(count) -> \(count - 1)") else { throw Diagnostic(text) }
@@ -59,19 +61,19 @@ enum PoolScale {
   }
 }
 
-/// The released example's inventory, with three servers, two agents and one pool.
+/// The example's pool, in a cluster of three servers and two agents.
 private struct PoolInventory: SourceReader {
   let machines: Int
+  let project: RecordedInventory
 
   func text(of path: String) throws(Diagnostic) -> String? {
-    let text = try? String(
-      contentsOfFile: "Tests/Released/0.1-5d12ef04/example/\(path)", encoding: .utf8)
     switch path {
     case "inventory/hosts.yaml": return hosts
     case "inventory/linode.yaml":
       let size = machines - 1
-      return text?.replacing("maximum: 5", with: "minimum: \(size)\n    maximum: \(size)")
-    default: return text
+      return (try? String(contentsOfFile: "inventory/clouds/linode.yaml", encoding: .utf8))?
+        .replacing("maximum: 5", with: "minimum: \(size)\n    maximum: \(size)")
+    default: return project.text(of: path)
     }
   }
 

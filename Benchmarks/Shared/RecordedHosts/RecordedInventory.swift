@@ -1,5 +1,5 @@
 import Foundation
-package import HelixModel
+import HelixModel
 package import HelixPlan
 package import HelixSecrets
 
@@ -60,10 +60,14 @@ package struct RecordedInventory: SourceReader {
       })
   }
 
-  package func text(of path: String) throws(Diagnostic) -> String? {
+  package func text(of path: String) -> String? {
     switch path {
     case "inventory/hosts.yaml": hosts
     case "inventory/cluster.yaml": running?.clusterFile ?? cluster
+    // The recordings have no facts for the example's other roles.
+    case "playbooks/site.yaml": "[{ import_playbook: prepare.yaml }, { import_playbook: k3s.yaml }]"
+    case "playbooks/k3s.yaml":
+      "- { name: Install k3s, hosts: k3s_cluster, become: true, roles: [helix.infra.k3s] }"
     default:
       try? String(
         contentsOfFile: path.replacing("playbooks/", with: "\(playbooks)/", maxReplacements: 1),

@@ -12,7 +12,9 @@ extension EndToEndTests {
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
       let files = FileManager.default
-      for path in ["inventory/cluster.yaml", "playbooks"] {
+      for path in [
+        "inventory/cluster.yaml", "playbooks", "secrets", ".sops.yaml", ".age.key", ".gitignore",
+      ] {
         try files.removeItem(at: workingCopy.folder.appending(path: path))
       }
       let initialized = try workingCopy.helix("init", "helix")
@@ -21,7 +23,9 @@ extension EndToEndTests {
       #expect(initialized.output.hasSuffix("Next: helix-infra plan\n"), "\(initialized.all)")
       try expectInManual(initialized.output, as: "adoption")
       // The lab has no internet access, so k3s is downloaded from its mirror.
-      try workingCopy.editClusterFile { $0 += "  artifacts: { mirror: http://10.77.0.1:8000 }\n" }
+      try workingCopy.editClusterFile {
+        $0.replace("\nk3s:\n", with: "\nk3s:\n  artifacts: { mirror: http://10.77.0.1:8000 }\n")
+      }
       try workingCopy.expectEmptyPlan()
       let again = try workingCopy.helix("init")
       #expect(again.status != 0 && again.errors.contains("already exists"), "\(again.all)")

@@ -20,7 +20,7 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      workingCopy = try WorkingCopy(lab, ExampleOptions(apps: false))
       try workingCopy.reuseOrCreateCluster()
     }
 
@@ -90,33 +90,18 @@ extension EndToEndTests {
 }
 
 extension EndToEndTests.BootstrapTests {
-  /// Creates an age identity, a SOPS creation rule and an encrypted Secret, and returns the public key.
+  /// Adds a SOPS creation rule and an encrypted Secret, and returns the cluster's public key.
   private func prepareSecrets() throws -> String {
-    let cluster = fileURL("inventory/cluster.yaml")
-    let text = try String(contentsOf: cluster, encoding: .utf8)
-    try workingCopy.write(
-      text + """
-
-        secrets:
-          identity: .age.key
-          bootstrap:
-            namespace: flux-system
-            name: sops-age
-            secrets: [bootstrap/github.sops.yaml]
-        """, to: "inventory/cluster.yaml")
-    let generated = try workingCopy.helix("secrets", "keygen")
-    // As in a typical project, the key is in the working tree and Git ignores it.
-    try workingCopy.write(".age.key\n.lab\nsecrets\n.helix-infra\n", to: ".gitignore")
+    let bootstrap =
+      "bootstrap: { namespace: flux-system, name: sops-age, secrets: [bootstrap/github.sops.yaml] }"
+    try workingCopy.editClusterFile {
+      $0.replace("\nsecrets:", with: "\nsecrets:\n  \(bootstrap)\n  #")
+    }
     _ = try run("/usr/bin/git", ["init", "-q"], in: workingCopy.folder)
-    try #require(generated.status == 0, "\(generated.all)")
-    let recipient = generated.output.trimmingCharacters(in: .newlines)
-    try workingCopy.write(
-      """
-      creation_rules:
-        - path_regex: bootstrap/.*\\.sops\\.yaml$
-          encrypted_regex: ^(data|stringData)$
-          age: \(recipient)
-      """, to: ".sops.yaml")
+    let key = try String(contentsOf: fileURL(".age.key"), encoding: .utf8)
+    let recipient = String(try #require(key.firstMatch(of: /age1\w+/)).output)
+    let rules = try String(contentsOf: fileURL(".sops.yaml"), encoding: .utf8)
+    try workingCopy.write(rules.replacing("^manifests/", with: "^bootstrap/"), to: ".sops.yaml")
     try workingCopy.write(Self.manifest, to: "bootstrap/github.sops.yaml")
     let encrypted = try workingCopy.helix("secrets", "encrypt", "-i", "bootstrap/github.sops.yaml")
     try #require(encrypted.status == 0, "\(encrypted.all)")

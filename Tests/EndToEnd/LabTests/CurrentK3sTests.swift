@@ -23,9 +23,6 @@ extension EndToEndTests {
     @Test("one restore and one apply bring back wiped servers, the first at a new address", .long)
     func restoreAtNewAddress() throws {
       try workingCopy.writeInventory(servers: 3, agents: 1)
-      try workingCopy.editClusterFile { text in
-        text = text.replacing("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.100 } ")
-      }
       let applications = try Applications(formingClusterOf: workingCopy, on: "worker-1")
       // The restored server must wait for this lease before it can delete the old servers' Nodes.
       try workingCopy.kubectl(
@@ -86,13 +83,7 @@ extension EndToEndTests {
           "  server-config:\n",
           with: "  server-config:\n    flannel-backend: none\n    disable-cloud-controller: true\n"
         ).replacing("kubelet-arg:\n", with: "kubelet-arg:\n      - cloud-provider=external\n")
-        text += "\nmanifests: { files: [manifests] }\n"
       }
-      // As in the example, the manifests have a play of their own, which waits for the agents.
-      let plays = ["k3s", "manifests"].map {
-        "- { hosts: k3s_cluster, become: true, roles: [helix.infra.\($0)] }\n"
-      }
-      try workingCopy.write(plays.joined(), to: "playbooks/k3s.yaml")
       try workingCopy.write(
         String(contentsOf: repository.appending(path: "Tests/Lab/add-ons.yaml"), encoding: .utf8),
         to: "manifests/add-ons.yaml")

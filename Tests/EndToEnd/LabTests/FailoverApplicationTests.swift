@@ -107,7 +107,8 @@ extension EndToEndTests {
     /// Starts Velero for the server at an address; a restored cluster accepts the primary site's credentials.
     private func startVelero(at address: String) throws -> RunningProcess {
       let kubeconfig = try text(of: ".helix-infra/kubeconfig")
-      try workingCopy.write(kubeconfig.replacing("10.77.0.10", with: address), to: address)
+      try workingCopy.write(
+        kubeconfig.replacing(ExampleOptions.virtualIP, with: address), to: address)
       return try site.startVelero(kubeconfig: workingCopy.folder.appending(path: address))
     }
 

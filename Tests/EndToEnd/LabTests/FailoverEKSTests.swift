@@ -35,8 +35,6 @@ extension EndToEndTests {
     init() throws {
       site = try FailoverLab()
       let home = site.workingCopy
-      // Bypass the lab's load balancer, which also routes to the other cluster's server.
-      try home.editClusterFile { $0 = $0.replacing("10.77.0.10", with: "10.77.0.11") }
       try site.lab.install(home.hosts + ["master-4"])
       try home.apply()
       eks = try Self.createEKSCluster(site)
@@ -65,7 +63,8 @@ extension EndToEndTests {
     }
 
     private static func createEKSCluster(_ site: FailoverLab) throws -> WorkingCopy {
-      let eks = try WorkingCopy(site.lab)
+      let eks = try WorkingCopy(
+        site.lab, ExampleOptions(endpoint: .external("10.77.0.14"), apps: false))
       try eks.write(
         """
         k3s_cluster:
@@ -73,10 +72,8 @@ extension EndToEndTests {
           children: { master: { hosts: { master-4: { ansible_host: 10.77.0.14 } } }, worker: {} }
         """, to: "inventory/hosts.yaml")
       try eks.editClusterFile {
-        $0 = $0.replacing("cluster: helix", with: "cluster: eks").replacing(
-          "10.77.0.10", with: "10.77.0.14"
-        )
-        .replacing("  agents: worker\n", with: "")
+        $0 = $0.replacing("cluster: helix", with: "cluster: eks")
+          .replacing("  agents: worker\n", with: "")
       }
       try eks.apply()
       try site.apply([try FailoverLab.provisionerManifest], on: "master-4")

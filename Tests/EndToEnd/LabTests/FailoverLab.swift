@@ -15,9 +15,9 @@ struct FailoverLab {
   private let moto: Moto
   private var policyFile: URL { workingCopy.folder.appending(path: "policy.json") }
 
-  init() throws {
+  init(_ makeProject: (Lab) throws -> WorkingCopy = { try WorkingCopy($0) }) throws {
     lab = try Lab.acquire()
-    workingCopy = try WorkingCopy(lab)
+    workingCopy = try makeProject(lab)
     moto = try Moto(lab)
     try? FileManager.default.removeItem(at: lab.folder.appending(path: "cloud"))
     try workingCopy.copySnapshotsToS3()
@@ -78,7 +78,6 @@ struct FailoverLab {
     ).trimmingCharacters(in: .newlines)
     try workingCopy.write(
       """
-      version: 2
       account: "123456789012"
       region: eu-central-1
       authorized-keys: ["\(key)"]

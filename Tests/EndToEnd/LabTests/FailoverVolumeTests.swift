@@ -7,12 +7,12 @@ extension EndToEndTests {
   ///
   /// The bundled restic recipe backs up the volume to moto.
   @Suite("failover with volumes", .long)
-  struct FailoverVolumeTests {
-    private let site: FailoverLab
+  final class FailoverVolumeTests {
+    private var site: FailoverLab!
     private var workingCopy: WorkingCopy { site.workingCopy }
 
-    init() throws {
-      site = try FailoverLab()
+    private func deployShop(at site: FailoverLab) throws {
+      self.site = site
       // If the file `fail` exists, the restore fails. If the file `hold` exists, the restore waits for its deletion.
       try workingCopy.write(
         """
@@ -57,6 +57,7 @@ extension EndToEndTests {
     @Test(
       "preserves volume data through a failover and an interrupted failback")
     func lostSite() throws {
+      try deployShop(at: FailoverLab())
       for host in workingCopy.hosts { try site.lab.control("kill", host) }
       let moved = try site.failover("apply", "--auto-approve", "pilot-light")
       #expect(try site.consumeHealthCheckOutput() == "before\n")
@@ -98,6 +99,8 @@ extension EndToEndTests {
       "with a released stack and IAM policy, failback keeps the EC2 disks unless it has a final backup"
     )
     func deniedSnapshots() throws {
+      // The k3s configuration that version 0.1 wrote at the target is that of its example.
+      try deployShop(at: FailoverLab { try WorkingCopy(releasedIn: $0) })
       try site.useReleasedStackAndPolicy()
       try site.addOrder("not backed up", on: "master-1")
       for host in workingCopy.hosts { try site.lab.control("kill", host) }
@@ -146,6 +149,7 @@ extension EndToEndTests {
 
     @Test("restores volumes in a drill, and fails back without data loss after a failed restore")
     func failedRestore() throws {
+      try deployShop(at: FailoverLab())
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(drill.output.contains("volumes   1 bound claim"), "\(drill.all)")
       #expect(try site.consumeHealthCheckOutput() == "before\n")

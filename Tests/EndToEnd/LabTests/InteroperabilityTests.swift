@@ -12,7 +12,7 @@ extension EndToEndTests {
       try workingCopy.reuseOrCreateCluster()
     }
 
-    @Test("the tasks of the released example call helix-infra")
+    @Test("the tasks of the example call helix-infra")
     func runsExampleTasks() throws {
       let plan = try workingCopy.runInLab("task", ["plan", "HELIX=\(helixInfra)"])
       #expect(plan.status == 0, "\(plan.all)")
@@ -26,7 +26,7 @@ extension EndToEndTests {
     func ansibleReportsNoChanges() throws {
       // Use the example's inventory, because it lists the packages that other tests omit.
       let hosts = try String(
-        contentsOf: releasedExample.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
+        contentsOf: repository.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
       try workingCopy.write(
         hosts.replacing(#/ +(master-[23]|worker-[34]):.*\n/#, with: ""), to: "inventory/hosts.yaml")
       let applied = try workingCopy.helix(

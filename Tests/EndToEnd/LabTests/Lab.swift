@@ -21,6 +21,7 @@ final class Lab {
   static let newestRelease = "v1.34.3+k3s1"
   /// The token of all test clusters; the value is unique, so that tests can search for leaks.
   static let token = "canary0f00d5ecre7of-the-labs"
+  static let agentToken = "canary0a9e27-of-the-agents"
   static let rootFolder = repository.appendingPathComponent(".build/lab-test")
   /// The number of labs, which matches the parallelism of scripts/test.
   ///

@@ -56,7 +56,7 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      workingCopy = try WorkingCopy(lab, ExampleOptions(apps: false))
       try workingCopy.setRelease(Lab.newestRelease)
       try workingCopy.reuseOrCreateCluster()
       // Delete the ConfigMap, because an earlier test may have assigned its fields to another field manager.

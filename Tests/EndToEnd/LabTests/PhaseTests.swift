@@ -62,7 +62,7 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      workingCopy = try WorkingCopy(lab, ExampleOptions(apps: false))
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.setUpgradeSection("  strategy: ssh")
       try workingCopy.editClusterFile { text in

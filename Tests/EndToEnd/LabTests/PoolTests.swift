@@ -14,7 +14,7 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      workingCopy = try WorkingCopy(lab, ExampleOptions(linode: true))
       try workingCopy.writeInventory(servers: 1, agents: 2)
       try workingCopy.newCluster()
       try workingCopy.writeSecret("linode-token", FakeLinode.token)

@@ -30,9 +30,6 @@ extension EndToEndTests {
       .long)
     func changedAddress() throws {
       try workingCopy.writeInventory(servers: 3, agents: 0)
-      try workingCopy.editClusterFile { text in
-        text = text.replacing("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.100 } ")
-      }
       let applications = try Applications(formingClusterOf: workingCopy, on: "master-3")
       let database = "-n ledger get pod db-0 -o jsonpath='{.spec.nodeName} {.metadata.uid}'"
       let (nodes, pod) = (try workingCopy.nodeIdentities(), try workingCopy.kubectl(database))

@@ -7,25 +7,44 @@ private let releasedBinary = ProcessInfo.processInfo.environment["HELIX_RELEASED
 /// The path of helix-infra 0.2 at commit ab208e9d.
 private let version2Binary = ProcessInfo.processInfo.environment["HELIX_RELEASED_0_2_BINARY"]
 
+/// The path of helix-infra 0.3 at commit a90082fd.
+private let version3Binary = ProcessInfo.processInfo.environment["HELIX_RELEASED_0_3_BINARY"]
+
 extension EndToEndTests {
+  @Suite(
+    "a cluster that version 0.3 built", .long,
+    .enabled(if: version3Binary != nil, "needs HELIX_RELEASED_0_3_BINARY, which scripts/test sets"))
+  struct Version3ClusterTests {
+    @Test("plans no restart, then changes a setting, upgrades, and restores a snapshot of 0.3")
+    func lifecycle() throws {
+      let project = try WorkingCopy(Lab.acquire(), ExampleOptions(agentToken: false))
+      project.binary = try #require(version3Binary)
+      // Version 0.3 installs the cluster's key only if a file is encrypted for it.
+      try project.write(
+        "apiVersion: v1\nkind: Secret\nmetadata: { name: db, namespace: apps }\nstringData: { a: b }\n",
+        to: "manifests/db.yaml")
+      try project.helix.require("secrets", "encrypt", "-i", "manifests/db.yaml")
+      try ReleasedCluster(version: "0.3.0", binary: project.binary, project: project)
+        .expectLifecycle()
+    }
+  }
+
   @Suite(
     "a cluster that version 0.2 built", .long,
     .enabled(if: version2Binary != nil, "needs HELIX_RELEASED_0_2_BINARY, which scripts/test sets"))
   struct Version2ClusterTests {
     @Test("plans no restart, also with a virtual IP and a secret argument")
     func noRestart() throws {
-      let workingCopy = try WorkingCopy(Lab.acquire())
+      let workingCopy = try WorkingCopy(
+        releasedIn: Lab.acquire(), endpoint: .virtualIP(ExampleOptions.virtualIP))
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.writeSecret("pod-limit", "max-pods=123")
       try workingCopy.editClusterFile {
-        $0.replace("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.9 } ")
         $0.replace("    kubelet-arg:\n", with: "    kubelet-arg:\n      - { secret: pod-limit }\n")
       }
       workingCopy.binary = try #require(version2Binary)
       try #require(try workingCopy.helix("--version").output.hasPrefix("0.2.0"))
       try workingCopy.lab.install(workingCopy.hosts)
-      // The node's network outlives the test.
-      defer { _ = try? workingCopy.lab.shell("master-1", "systemctl stop keepalived") }
       try workingCopy.apply()
       try workingCopy.waitForActiveServers()
 
@@ -55,8 +74,8 @@ extension EndToEndTests {
 private struct ReleasedCluster {
   private let workingCopy: WorkingCopy
 
-  init(version: String, binary: String) throws {
-    workingCopy = try WorkingCopy(Lab.acquire())
+  init(version: String, binary: String, project: WorkingCopy? = nil) throws {
+    workingCopy = try project ?? WorkingCopy(releasedIn: Lab.acquire())
     try workingCopy.writeInventory(servers: 3, agents: 1)
     try workingCopy.setUpgradeSection("  strategy: ssh")
     workingCopy.binary = binary

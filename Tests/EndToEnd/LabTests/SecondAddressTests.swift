@@ -10,7 +10,7 @@ extension EndToEndTests {
       .long)
     func formsCluster() throws {
       let lab = try Lab.acquire()
-      let workingCopy = try WorkingCopy(lab)
+      let workingCopy = try WorkingCopy(lab, ExampleOptions(endpoint: .loadBalancer))
       try workingCopy.writeInventory(servers: 2, agents: 1)
       lab.reusableCluster = ""
       try lab.install(workingCopy.hosts)
@@ -28,9 +28,8 @@ extension EndToEndTests {
           to: "inventory/host_vars/master-\(number).yaml")
       }
       try workingCopy.writeSecret("k3s-token", "\(Lab.token) ")
-      try workingCopy.writeSecret("agent-token", "agent-token-of-the-lab")
       try workingCopy.set(
-        "flannel-iface: eth0\n    agent-token: { secret: agent-token }", of: "server",
+        "flannel-iface: eth0", of: "server",
         in: workingCopy.clusterText())
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()

@@ -28,6 +28,7 @@ extension EndToEndTests {
     /// The playbook has one delegated play and one native play. The vault also holds the sudo password of worker-1.
     private func writeCanaries(_ workingCopy: WorkingCopy) throws {
       try workingCopy.writeSecret("k3s-token", Self.token)
+      try workingCopy.writeSecret("agent-token", "canary5e-agents")
       try workingCopy.writeSecret("s3-key", "canary5e-s3")
       try workingCopy.writeSecret("registry", "canary5e-registry")
       try workingCopy.editClusterFile { text in
@@ -39,26 +40,16 @@ extension EndToEndTests {
               artifacts:
 
             """)
-        text += "\nsecrets: { identity: .age.key }\n"
       }
       try workingCopy.write("[defaults]\nvault_password_file = .vault-key\n", to: "ansible.cfg")
       try workingCopy.write("knock knock\n", to: ".vault-key")
       try workingCopy.write(
         "vault_password: canary5e-vault\nvault_become: canary5e-sudo\n",
         to: "inventory/group_vars/worker/vault.yaml")
-      try workingCopy.write(
+      try workingCopy.writeEncrypted(
         "sops_password: canary5e-sops\n", to: "inventory/group_vars/worker/own.sops.yaml")
       let encrypted = try workingCopy.runInLab(
-        "/bin/sh",
-        [
-          "-ec",
-          """
-          recipient=$("$0" secrets keygen -o .age.key)
-          printf 'creation_rules: [{ age: %s }]\\n' "$recipient" >.sops.yaml
-          "$0" secrets encrypt -i inventory/group_vars/worker/own.sops.yaml
-          ansible-vault encrypt inventory/group_vars/worker/vault.yaml
-          """, helixInfra,
-        ])
+        "ansible-vault", ["encrypt", "inventory/group_vars/worker/vault.yaml"])
       try #require(encrypted.status == 0, "\(encrypted.all)")
       try workingCopy.write(
         """
@@ -84,7 +75,7 @@ extension EndToEndTests {
     )
     func noSecretLeaks() throws {
       let lab = try Lab.acquire()
-      let workingCopy = try WorkingCopy(lab)
+      let workingCopy = try WorkingCopy(lab, ExampleOptions(linode: true))
       try workingCopy.copySnapshotsToS3()
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try lab.install(workingCopy.hosts)
@@ -145,7 +136,8 @@ extension EndToEndTests {
       }
       // The test is only meaningful if the secrets reached the hosts.
       for node in workingCopy.hosts {
-        let token = try lab.shell(node, "grep -lF \(Self.token) /etc/rancher/k3s/* | wc -l")
+        let secret = node.hasPrefix("master") ? Self.token : "canary5e-agents"
+        let token = try lab.shell(node, "grep -lF \(secret) /etc/rancher/k3s/* | wc -l")
         #expect(token.output == "1\n", "\(node): \(token.all)")
       }
       let written = try lab.shell(

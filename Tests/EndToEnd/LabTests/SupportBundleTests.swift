@@ -20,7 +20,7 @@ extension EndToEndTests {
     ///
     /// Some secrets are stored only on the workstation, some only on the agent, and some appear only in this message.
     private static let messageWithSecrets = [
-      "planted", Lab.token, "canary0f-stored", "canary0f-sops", "canary0f-registry",
+      "planted", Lab.token, Lab.agentToken, "canary0f-stored", "canary0f-sops", "canary0f-registry",
       "canary0f-proxy", "canary0f-s3key", "canary0f-old",
       Data("me:canary0f-registry".utf8).base64EncodedString(), "K10ab12::server:canary0f-foreign",
       "postgres://me:canary0f-db@db/k3s", "end",
@@ -31,7 +31,7 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      workingCopy = try WorkingCopy(lab, ExampleOptions(linode: true))
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
     }
@@ -73,19 +73,11 @@ extension EndToEndTests {
 
     private func plantCanaries() throws {
       try workingCopy.writeSecret("linode-token", "canary0f-stored")
-      try workingCopy.editClusterFile { $0 += "\nsecrets: { identity: .age.key }\n" }
-      try workingCopy.write(
+      try workingCopy.writeEncrypted(
         "value: canary0f-sops\n", to: "inventory/group_vars/worker/own.sops.yaml")
       try workingCopy.write(
         #"{"text":"\#(Self.messageWithSecrets)"}"# + "\n",
         to: ".helix-infra/runs/29990101T000000Z-1.jsonl")
-      let encrypt = """
-        recipient=$("$0" secrets keygen -o .age.key)
-        printf 'creation_rules: [{ age: %s }]\\n' "$recipient" >.sops.yaml
-        "$0" secrets encrypt -i inventory/group_vars/worker/own.sops.yaml
-        """
-      let encrypted = try workingCopy.runInLab("/bin/sh", ["-ec", encrypt, helixInfra])
-      try #require(encrypted.status == 0, "\(encrypted.all)")
 
       try shell(
         "worker-1",

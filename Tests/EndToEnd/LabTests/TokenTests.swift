@@ -8,7 +8,7 @@ extension EndToEndTests {
     @Test("the hardening guide's steps give the agents of an existing cluster their own token")
     func addsAgentToken() throws {
       let lab = try Lab.acquire()
-      let workingCopy = try WorkingCopy(lab)
+      let workingCopy = try WorkingCopy(lab, ExampleOptions(agentToken: false))
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
       try workingCopy.writeSecret("agent-token", "only-for-agents")

@@ -7,7 +7,7 @@ extension EndToEndTests {
     "virtual IP on a server with a leased address", .long,
     .disabled(if: Lab.isOfficialK3s, "only flannel 0.28 and later prefers a permanent address"))
   struct VirtualIPColdStartTests {
-    private static let address = "10.77.0.100"
+    private static let address = ExampleOptions.virtualIP
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
@@ -15,9 +15,6 @@ extension EndToEndTests {
       lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
       try workingCopy.writeInventory(servers: 1, agents: 0)
-      try workingCopy.editClusterFile {
-        $0 = $0.replacing("endpoint: 10.77.0.10 ", with: "endpoint: { address: \(Self.address) } ")
-      }
       try lab.install(workingCopy.hosts)
       try workingCopy.apply()
     }
@@ -55,9 +52,7 @@ extension EndToEndTests {
 
     /// Resets the server after adding what Cilium and kube-vip would leave.
     private func expectCleanupOnReset() throws {
-      try workingCopy.editClusterFile {
-        $0 = $0.replacing("{ address: \(Self.address) }", with: "10.77.0.101")
-      }
+      try workingCopy.setEndpoint(.external("10.77.0.101"))
       // The node's network outlives the test.
       defer { _ = try? lab.shell("master-1", "ip link delete cilium_host") }
       try shell(

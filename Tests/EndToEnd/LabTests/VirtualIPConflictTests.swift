@@ -15,14 +15,9 @@ extension EndToEndTests {
 
     @Test("a single server holds its address although a router has the same ID")
     func sameRouterID() throws {
-      let workingCopy = try WorkingCopy(lab)
+      let workingCopy = try WorkingCopy(lab, ExampleOptions(endpoint: .virtualIP(Self.address)))
       try workingCopy.writeInventory(servers: 1, agents: 0)
-      try workingCopy.editClusterFile {
-        $0.replace("endpoint: 10.77.0.10 ", with: "endpoint: { address: \(Self.address) } ")
-      }
       try lab.install(["master-1", "worker-1"])
-      // The node's network outlives the test.
-      defer { _ = try? lab.shell("worker-1", "systemctl stop keepalived") }
       try workingCopy.apply()
 
       // The usual update: the server holds the address, and the switch releases it.

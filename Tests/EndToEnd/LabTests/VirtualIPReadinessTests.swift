@@ -5,8 +5,7 @@ import Testing
 extension EndToEndTests {
   @Suite("API readiness check of the virtual IP", .long)
   struct VirtualIPReadinessTests {
-    private static let address = "10.77.0.100"
-    private static let endpointSetting = "endpoint: { address: \(address) } "
+    private static let address = ExampleOptions.virtualIP
     private static let servers = ["master-1", "master-2", "master-3"]
     private let lab: Lab
     private let workingCopy: WorkingCopy
@@ -15,9 +14,6 @@ extension EndToEndTests {
       lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
       try workingCopy.writeInventory(servers: 3, agents: 1)
-      try workingCopy.editClusterFile {
-        $0 = $0.replacing("endpoint: 10.77.0.10 ", with: Self.endpointSetting)
-      }
       try workingCopy.formCluster()
       for server in Self.servers { try runChecked(server, "apt-get install -y nftables") }
     }
@@ -97,15 +93,11 @@ extension EndToEndTests {
     }
 
     private func expectRemovalWhenUnused() throws {
-      try workingCopy.editClusterFile {
-        $0 = $0.replacing(Self.endpointSetting, with: "endpoint: \(Self.address) ")
-      }
+      try workingCopy.setEndpoint(.external(Self.address))
       let kept = try workingCopy.helix("plan", "--detailed-exitcode")
       #expect(kept.status == 0 && kept.all.contains("keepalived still provides"), "\(kept.all)")
-      try workingCopy.editClusterFile {
-        $0 = $0.replacing("endpoint: \(Self.address) ", with: "endpoint: 10.77.0.10 ")
-          .replacing("tls-san: [10.77.0.10]", with: "tls-san: [10.77.0.10, \(Self.address)]")
-      }
+      try workingCopy.setEndpoint(.loadBalancer)
+      try workingCopy.set("tls-san: [\(Self.address)]", of: "server", in: workingCopy.clusterText())
       // The agent may have joined through the virtual IP, so switch it to the new endpoint first.
       try workingCopy.apply()
       try runChecked("worker-1", "systemctl restart k3s-agent")

@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
   @Suite("virtual IP of the API", .long)
   struct VirtualIPTakeoverTests {
-    private static let address = "10.77.0.100"
+    private static let address = ExampleOptions.virtualIP
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
@@ -13,10 +13,6 @@ extension EndToEndTests {
       lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
       try workingCopy.writeInventory(servers: 3, agents: 1)
-      try workingCopy.editClusterFile { text in
-        text = text.replacing(
-          "endpoint: 10.77.0.10 ", with: "endpoint: { address: \(Self.address) } ")
-      }
       try workingCopy.formCluster()
     }
 

@@ -29,8 +29,6 @@ extension WorkingCopy {
   /// Configures k3s to upload its snapshots to `s3://backups/home` in moto.
   func copySnapshotsToS3() throws {
     try writeSecret("s3-key", "not-looked-at")
-    // Remove the example's failover targets; otherwise every plan would read the cluster record from the bucket.
-    try FileManager.default.removeItem(at: folder.appending(path: "inventory/aws.yaml"))
     try editClusterFile { text in
       text = text.replacingOccurrences(
         of: "  server-config:\n",

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A temporary project directory, copied from the released example.
+/// A temporary project directory, copied from the example.
 final class WorkingCopy {
   let lab: Lab
   let folder = FileManager.default.temporaryDirectory
@@ -14,11 +14,23 @@ final class WorkingCopy {
   /// The helix-infra that runs the commands.
   var binary = helixInfra
 
-  init(_ lab: Lab) throws {
+  init(_ lab: Lab, _ options: ExampleOptions = ExampleOptions()) throws {
     self.lab = lab
-    let copied = try run(exampleScript, ["--released", folder.path, lab.folder.path])
-    try #require(copied.status == 0, "\(copied.all)")
+    try copyExample(options.arguments + ["--set-up", helixInfra])
     try writeSecret("k3s-token", Lab.token)
+    try writeSecret("agent-token", Lab.agentToken)
+  }
+
+  /// Starts from the example of version 0.1, which has its secrets in plain files.
+  init(releasedIn lab: Lab, endpoint: ExampleOptions.Endpoint? = nil) throws {
+    self.lab = lab
+    try copyExample(["--released"] + ExampleOptions(endpoint: endpoint).arguments)
+    try writeSecret("k3s-token", Lab.token)
+  }
+
+  private func copyExample(_ arguments: [String]) throws {
+    let copied = try run(exampleScript, arguments + [folder.path, lab.folder.path])
+    try #require(copied.status == 0, "\(copied.all)")
     // Shorten the canary watch, because the default of one minute would dominate the test time.
     try editClusterFile { $0 = "rollout: { watch: 5s }\n" + $0 }
     // Disable CoreDNS, because only tests that use `Applications` need DNS.
@@ -35,11 +47,30 @@ final class WorkingCopy {
     try editClusterFile { $0 = $0.replacing("disable: [coredns, ", with: "disable: [") }
   }
 
+  func setEndpoint(_ endpoint: ExampleOptions.Endpoint) throws {
+    try editClusterFile { $0.replace(/(?m)^  endpoint: .*/, with: "  endpoint: \(endpoint.yaml)") }
+  }
+
+  /// Stores a secret in the project's SOPS file, or in a plain file if it has none.
   func writeSecret(_ name: String, _ value: String) throws {
-    let path = "secrets/\(name)"
-    try write("\(value)\n", to: path)
-    try FileManager.default.setAttributes(
-      [.posixPermissions: 0o600], ofItemAtPath: folder.appendingPathComponent(path).path)
+    let (encrypted, plain) = ("secrets/cluster.sops.yaml", "secrets/\(name)")
+    guard FileManager.default.fileExists(atPath: folder.appending(path: encrypted).path) else {
+      try write("\(value)\n", to: plain)
+      return try FileManager.default.setAttributes(
+        [.posixPermissions: 0o600], ofItemAtPath: folder.appending(path: plain).path)
+    }
+    let stored = try run(
+      helixInfra, ["secrets", "set", encrypted, "[\"\(name)\"]"], in: folder,
+      input: value, environment: ["XDG_CONFIG_HOME": "\(lab.folder.path)/config"])
+    try #require(stored.status == 0, "\(stored.all)")
+  }
+
+  /// Encrypts a file for the operator's key, as the example encrypts its secrets.
+  func writeEncrypted(_ text: String, to path: String) throws {
+    try write(text, to: path)
+    let rules = try String(contentsOf: folder.appending(path: ".sops.yaml"), encoding: .utf8)
+    try write(rules.replacing("^secrets/", with: "^(inventory|secrets)/"), to: ".sops.yaml")
+    try helix.require("secrets", "encrypt", "-i", path)
   }
 
   deinit { try? FileManager.default.removeItem(at: folder) }
@@ -58,7 +89,7 @@ final class WorkingCopy {
     let environment = [
       // Use a separate cache, because the k3s stand-in has the same name as the official binary.
       "XDG_CACHE_HOME=\(lab.folder.path)/cache",
-      // Use a separate config directory, because `init` creates an age key in it.
+      // The operator's age key is in this directory.
       "XDG_CONFIG_HOME=\(lab.folder.path)/config",
       // Use a separate SSH control directory. Ansible reuses connections by address, and all labs have the same
       // addresses.
@@ -193,7 +224,8 @@ final class WorkingCopy {
   private func fingerprint() throws -> String {
     let built = try FileManager.default.attributesOfItem(atPath: binary)[.modificationDate]
     let inventory = try run(
-      "/bin/sh", ["-c", #"cat inventory/* | sha256sum - | cut -c 1-16"#], in: folder)
+      "/bin/sh", ["-c", #"cat inventory/*.yaml playbooks/site.yaml | sha256sum - | cut -c 1-16"#],
+      in: folder)
     let date = (built as? Date)?.timeIntervalSince1970 ?? 0
     return "\(Int(date))-\(inventory.output.trimmingCharacters(in: .newlines))"
   }

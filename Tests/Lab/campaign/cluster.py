@@ -69,7 +69,8 @@ class Lab:
     def start(self, command, **options):
         """Start a program where the nodes can be reached."""
         # The stand-in has the name of a release, so it must stay out of the user's cache.
-        environment = {**os.environ, "XDG_CACHE_HOME": str(self.directory / "cache"), "NO_COLOR": "1"}
+        environment = {**os.environ, "XDG_CACHE_HOME": str(self.directory / "cache"), "NO_COLOR": "1",
+                       "XDG_CONFIG_HOME": str(self.directory / "config")}
         return subprocess.Popen(
             [LAB / "lab", "run", *self.options, "--", *command], env=environment, stdin=subprocess.DEVNULL, **options)
 
@@ -80,7 +81,7 @@ class Cluster:
     def __init__(self, lab, binary, directory):
         self.lab, self.binary, self.directory = lab, binary, directory
         self.log = directory / "helix-infra.log"
-        run([LAB / "example", "--released", directory, lab.directory],
+        run([LAB / "example", "--set-up", binary, directory, lab.directory],
             env={**os.environ, "LAB_K3S_VERSION": VERSION})
         self.set_token("the-first-token-of-the-campaign")
         self.edit("strategy: controller", "strategy: ssh")
@@ -104,9 +105,9 @@ class Cluster:
         (self.directory / "inventory/hosts.yaml").write_text(json.dumps(inventory, indent=2))
 
     def set_token(self, token):
-        file = self.directory / "secrets/k3s-token"
-        file.touch(0o600)
-        file.write_text(token + "\n")
+        subprocess.run(
+            [self.binary, "secrets", "set", "secrets/cluster.sops.yaml", '["k3s-token"]'], input=token, text=True,
+            cwd=self.directory, env={"XDG_CONFIG_HOME": str(self.lab.directory / "config")}, check=True, capture_output=True)
 
     def edit(self, old, new):
         """Replace a text in cluster.yaml."""

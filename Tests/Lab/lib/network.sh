@@ -45,13 +45,19 @@ ensure_node_network() {
     ip -netns "$controller" link set "$node" master "$BRIDGE" up
   fi
   address=$(address_of "$node")
-  # The namespace outlives a power cut, with the addresses that a test or keepalived has set.
-  ip -netns "$namespace" -4 address flush dev eth0
-  ip -netns "$namespace" address add "$address/24" dev eth0
+  reset_addresses "$node"
   ip -netns "$namespace" link set eth0 up
   # k3s exits on a host without a default route.
   ip -netns "$namespace" route replace default via "$CONTROLLER_ADDRESS"
   [[ $NAT == yes ]] || ip -netns "$controller" route replace "$POD_NETWORKS.${address##*.}.0/24" via "$address"
+}
+
+# reset_addresses NODE: the namespace outlives a power cut, with the addresses that a test or keepalived has set.
+reset_addresses() {
+  local namespace
+  namespace=$(node_namespace "$1")
+  [[ $1 != cloud-* ]] && ip -netns "$namespace" -4 address flush dev eth0 2>/dev/null || return 0
+  ip -netns "$namespace" address add "$(address_of "$1")/24" dev eth0
 }
 
 # cut_cable NODE and mend_cable NODE: pull the node's plug out of the bridge, and put it back.

@@ -19,7 +19,7 @@ start_node() {
 
 lab_start() { start_node "$NODE"; }
 
-lab_kill() { cut_power "$NODE"; }
+lab_kill() { cut_power "$NODE" && reset_addresses "$NODE"; }
 
 # The node's own init reboots it; the supervisor starts it again.
 lab_reboot() {

@@ -46,12 +46,12 @@ private struct ExampleProject: SourceReader {
 
   func text(of path: String) throws(Diagnostic) -> String? {
     replacing[path]
-      ?? (try? String(contentsOf: releasedExample.appending(path: path), encoding: .utf8))
+      ?? (try? String(contentsOf: repository.appending(path: path), encoding: .utf8))
   }
 
   func names(in folder: String) -> [String]? {
     try? FileManager.default.contentsOfDirectory(
-      atPath: releasedExample.appending(path: folder).path
+      atPath: repository.appending(path: folder).path
     )
     .sorted()
   }

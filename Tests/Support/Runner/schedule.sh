@@ -8,6 +8,7 @@ results=$PWD/.build/test-results
 # The last commits of the released versions.
 commit_0_1=5d12ef04ee015875b8c147380f6ac864eb55655e
 commit_0_2=ab208e9dcb93c3b508260dc94d444d377fdf0992
+commit_0_3=a90082fd0086ca11eea09c4e6df116f2e43c06aa
 
 # Running parts and tests
 
@@ -171,6 +172,7 @@ long_lab_tests() {
   local name result=0
   need_released released HELIX_RELEASED_BINARY "$commit_0_1" || result=1
   need_released released-0.2 HELIX_RELEASED_0_2_BINARY "$commit_0_2" || result=1
+  need_released released-0.3 HELIX_RELEASED_0_3_BINARY "$commit_0_3" || result=1
   for name in ${group:-$(long_groups LabTests)}; do
     lab_tests | in_group "$name" | tests "$name" 3 1 || result=1
   done

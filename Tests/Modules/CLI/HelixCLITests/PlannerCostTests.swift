@@ -1,3 +1,4 @@
+import HelixSystem
 import Foundation
 import HelixApp
 import HelixModel
@@ -43,7 +44,7 @@ struct PlannerCostTests {
     let inventory = RecordedInventory(
       hosts: hosts,
       recorded: try JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
-      playbooks: releasedExample.appending(path: "playbooks").path)
+      playbooks: repository.appending(path: "playbooks").path)
     let project = try Project.load(
       PlanRequest(inventory: "inventory", playbooks: ["playbooks/k3s.yaml"]), catalogue: .all,
       reader: inventory)

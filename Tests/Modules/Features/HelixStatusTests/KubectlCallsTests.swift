@@ -14,8 +14,8 @@ struct KubectlCallsTests {
   @Test("planning the example project calls kubectl once per server")
   func plan() throws {
     let request = PlanRequest(
-      inventory: releasedExample.appending(path: "inventory").path,
-      playbooks: [releasedExample.appending(path: "playbooks/site.yaml").path])
+      inventory: repository.appending(path: "inventory").path,
+      playbooks: [repository.appending(path: "playbooks/site.yaml").path])
     let requests = try Project.load(request, catalogue: .all, reader: DiskSourceReader()).desired
       .requiredFacts
     for server: HostName in ["master-1", "master-2", "master-3"] {

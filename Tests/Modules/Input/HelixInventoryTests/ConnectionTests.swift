@@ -1,3 +1,5 @@
+import Foundation
+import TestSupport
 import HelixModel
 import Testing
 import HelixYAML
@@ -193,10 +195,17 @@ struct ConnectionTests {
     #expect(names == ["k3s.example.org", "10.0.0.10"])
   }
 
-  @Test("reads the test lab's settings from the example project's inventory")
-  func releasedInventory() throws {
+  @Test("reads the example project's inventory with the test lab's settings")
+  func exampleInventory() throws {
+    let project = try ScratchFolder()
+    try #require(
+      try run(exampleScript, ["--no-apps", "--linode", project.path, project.file("lab")]).status
+        == 0)
+    try FileManager.default.moveItem(
+      atPath: project.file("inventory/clouds/aws.yaml"), toPath: project.file("inventory/aws.yaml"))
     let inventory = try InventoryReader.read(
-      folder: "inventory", reader: FixtureFolder.releasedInventory.reader)
+      folder: "inventory",
+      reader: FolderReader(mounted: "inventory", on: URL(filePath: project.file("inventory"))))
     let connection = try #require(inventory.host("worker-4")?.connection)
     #expect(
       connection
@@ -212,7 +221,7 @@ struct ConnectionTests {
     #expect(inventory.cluster?.kubeconfig?.path.value == ".helix-infra/kubeconfig")
     #expect(inventory.cluster?.k3s.artifacts == .mirror("http://10.77.0.1:8000"))
     #expect(inventory.linode?.pools.map(\.maximum) == [5])
-    #expect(inventory.aws?.targets.map(\.platform) == [.ec2, .eks])
+    #expect(inventory.aws?.targets.map(\.platform) == [.ec2])
   }
 
   @Test("reads the nodes and settings of the reference cluster")

@@ -33,7 +33,7 @@ struct EmptyKeysTests {
         upgrade: { through: \(empty), plans: { agents: { drain: { timeout: \(empty) } } } }
         rollout: { checks: \(empty), hooks: { before: \(empty), after: { run: date, hosts: \(empty) } } }
         secrets: { files: \(empty) }
-        manifests: { phases: \(empty) }
+        manifests: { files: [], phases: \(empty) }
         """
       ).cluster)
     #expect(cluster.k3s.agents.isEmpty)

@@ -13,10 +13,10 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("Fixtures")
 
-  /// The inventory of the example project in Tests/Released/0.1-5d12ef04/example.
-  static let releasedInventory = FixtureFolder(
+  /// The inventory of the example project.
+  static let exampleInventory = FixtureFolder(
     name: "the repository's own",
-    url: releasedExample.appendingPathComponent("inventory"))
+    url: repository.appendingPathComponent("inventory"))
 
   /// Returns the directories of a fixture collection, sorted by name.
   static func all(_ collection: String) -> [FixtureFolder] {
@@ -26,7 +26,7 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
       .map { FixtureFolder(name: $0, url: folder.appendingPathComponent($0)) }
   }
 
-  /// A reader that mounts the directory at `inventory/`.
+  /// A reader that mounts the directory at `inventory/`, next to the example's manifests.
   var reader: FolderReader { FolderReader(mounted: "inventory", on: url) }
 
   /// The golden file with the expected errors or warnings.
@@ -44,6 +44,9 @@ struct FolderReader: SourceReader {
   }
 
   private func realPath(of path: String) -> String? {
+    if path.hasPrefix("manifests"), url == FixtureFolder.exampleInventory.url {
+      return repository.appending(path: path).path
+    }
     guard path == mount || path.hasPrefix(mount + "/") else { return nil }
     return url.path + path.dropFirst(mount.count)
   }

@@ -33,7 +33,7 @@ struct InventoryFixtureTests {
 
   @Test(
     "a valid inventory produces no warnings",
-    arguments: FixtureFolder.all("good") + [FixtureFolder.releasedInventory])
+    arguments: FixtureFolder.all("good") + [FixtureFolder.exampleInventory])
   func validInventory(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     #expect(inventory.warnings.plainText == "")

@@ -83,7 +83,7 @@ private enum INISample {
 @Suite(
   "Comparison with ansible-inventory", .enabled(if: Oracle.mustRun, Oracle.skipReason), .serialized)
 struct OracleTests {
-  static let folders = FixtureFolder.all("good") + [FixtureFolder.releasedInventory]
+  static let folders = FixtureFolder.all("good") + [FixtureFolder.exampleInventory]
 
   private func hostsFile(of folder: FixtureFolder) throws -> URL {
     let names = try #require(folder.reader.names(in: "inventory"))

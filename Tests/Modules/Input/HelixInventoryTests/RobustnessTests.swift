@@ -25,7 +25,7 @@ struct RobustnessTests {
     var files: [String: String] = [:]
     for case let name as String in names {
       if let text = try? String(contentsOf: url.appendingPathComponent(name), encoding: .utf8) {
-        files["inventory/" + name] = text
+        files["inventory/" + name.trimmingPrefix("clouds/")] = text
       }
     }
     return files
@@ -53,8 +53,11 @@ struct RobustnessTests {
 
   @Test("a malformed line never crashes the reader, and every error has a location and summary")
   func malformedLines() throws {
-    let good = try files(FixtureFolder.releasedInventory.url)
+    var good = try files(FixtureFolder.exampleInventory.url)
     #expect(good.count == 5)
+    good["manifests/namespace.yaml"] = try String(
+      contentsOf: repository.appending(path: "manifests/namespace.yaml"), encoding: .utf8)
+    _ = try InventoryReader.read(folder: "inventory", reader: MemoryReader(files: good))
     var refused = 0
     for (path, text) in good.sorted(by: { $0.key < $1.key }) {
       let lines = text.split(separator: "\n", omittingEmptySubsequences: false)

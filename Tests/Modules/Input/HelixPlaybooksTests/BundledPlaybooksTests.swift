@@ -1,3 +1,4 @@
+@testable import HelixApp
 import Foundation
 import HelixInventory
 import HelixModel
@@ -10,33 +11,24 @@ import Testing
 struct BundledPlaybooksTests {
   @Test("the example project's playbooks produce the expected module and role calls")
   func calls() throws {
-    let reader = FolderReader(root: releasedExample)
+    let reader = FolderReader(root: repository)
     let plays = try PlaybookReader(
-      inventory: Self.inventory(), catalogue: .sample, sources: reader
+      inventory: Self.inventory(), catalogue: Catalogue.core.specs, sources: reader
     ).read(["playbooks/site.yaml"]).plays
     try expectRecorded(dump(plays), at: fixtures.appending(path: "own/expected.txt"))
   }
 
   @Test("the example project's playbooks target every host in its inventory")
-  func targetsReleasedInventory() throws {
-    let reader = FolderReader(root: releasedExample)
+  func targetsExampleInventory() throws {
+    let reader = FolderReader(root: repository)
     let inventory = try InventoryReader.read(folder: "inventory", reader: reader)
     let plays = try PlaybookReader(
-      inventory: inventory, catalogue: .sample, sources: reader
+      inventory: inventory, catalogue: Catalogue.core.specs, sources: reader
     ).read(["playbooks/site.yaml"]).plays
-    #expect(plays.map(\.hosts) == [inventory.hosts.map(\.name), inventory.hosts.map(\.name)])
-  }
-
-  @Test(
-    "a copy of the released raspberry-pi.yaml disables swap natively, and delegates its second play"
-  )
-  func raspberryPi() throws {
-    let plays = try PlaybookReader(
-      inventory: Self.inventory(), catalogue: .sample, sources: FolderReader(root: repository)
-    ).read(["Tests/Released/0.2-ab208e9d/playbooks/raspberry-pi.yaml"]).plays
-    let text = dump(plays)
-    #expect(text.contains("worker-1 ansible.posix.mount \"Disable swap\""), "\(text)")
-    #expect(text.contains("ansible-playbook, play 1:"), "\(text)")
+    #expect(
+      plays.map(\.hosts) == [
+        inventory.hosts.map(\.name), inventory.hosts.map(\.name), inventory.cluster?.k3s.servers,
+      ])
   }
 
   @Test(

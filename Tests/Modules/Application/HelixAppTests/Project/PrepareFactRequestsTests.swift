@@ -10,7 +10,7 @@ import Testing
 struct PrepareFactRequestsTests {
   @Test("requests each fact that the tasks need exactly once per host")
   func requests() throws {
-    let folder = releasedExample.path
+    let folder = repository.path
     let project = try Project.load(
       PlanRequest(
         inventory: "\(folder)/inventory", playbooks: ["\(folder)/playbooks/prepare.yaml"]),

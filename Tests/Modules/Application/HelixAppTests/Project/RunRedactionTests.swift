@@ -13,10 +13,12 @@ struct RunRedactionTests {
   func unusedSecret() throws {
     let project = try Project.load(
       PlanRequest(
-        inventory: "\(releasedExample.path)/inventory",
-        playbooks: ["\(releasedExample.path)/playbooks/prepare.yaml"]),
+        inventory: "\(repository.path)/inventory",
+        playbooks: ["\(repository.path)/playbooks/prepare.yaml"]),
       catalogue: .all, vault: .configured())
-    let token = try #require(project.inventory.linode?.token)
-    #expect(project.declaredSecrets.contains(token.value))
+    #expect(
+      Set(project.declaredSecrets).isSuperset(of: [
+        SecretName("k3s-token"), SecretName("agent-token"),
+      ]))
   }
 }

@@ -15,15 +15,15 @@ struct FactScriptSizeTests {
   func sizes() throws {
     let project = try Project.load(
       PlanRequest(
-        inventory: "\(releasedExample.path)/inventory",
-        playbooks: ["\(releasedExample.path)/playbooks/site.yaml"]),
+        inventory: "\(repository.path)/inventory",
+        playbooks: ["\(repository.path)/playbooks/site.yaml"]),
       catalogue: .all, reader: DiskSourceReader())
     let status = try StatusQuery(
       try #require(project.inventory.cluster), inventory: project.inventory, shown: project.hosts)
     let (planSize, statusSize) = (
       try size(of: project.desired.requiredFacts), try size(of: status.requiredFacts)
     )
-    #expect(planSize <= 90_000)
+    #expect(planSize <= 93_000)
     #expect(statusSize <= 54_000)
   }
 

@@ -13,13 +13,13 @@ struct PlanTextTests {
   private static let fixtures = repository.appending(
     path: "Tests/Modules/CLI/HelixCLITests/Fixtures/plans")
 
-  /// Plans a new cluster on fresh hosts, from recorded facts and the released playbooks.
+  /// Plans a new cluster on fresh hosts, from recorded facts and the example's playbooks.
   private func plan(hosts: Int, playbook: String = "site") throws -> Plan {
     let answers = repository.appending(path: "Benchmarks/Shared/Recorded/four-bare-hosts.json")
     let inventory = RecordedInventory(
       hosts: hosts,
       recorded: try JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
-      playbooks: releasedExample.appending(path: "playbooks").path)
+      playbooks: repository.appending(path: "playbooks").path)
     let project = try Project.load(
       PlanRequest(inventory: "inventory", playbooks: ["playbooks/\(playbook).yaml"]),
       catalogue: .all,
