@@ -73,7 +73,9 @@ package struct LiteralCredentials: Sendable {
   package mutating func add(yaml: String) {
     let lines = yaml.split(separator: "\n")
     for line in lines {
-      if let mark = line.firstIndex(of: "#") { add(text: String(line[mark...])) }
+      guard let mark = line.firstIndex(of: "#") else { continue }
+      // A setting that is commented out may refer to a secret, whose name is no credential.
+      add(text: String(line[mark...]).replacing(#/\{\s*secret:\s*[\w.\/-]+\s*\}/#, with: ""))
     }
     if let documents = try? YAMLReader.read(yaml, file: "") {
       for document in documents { add(document) }
