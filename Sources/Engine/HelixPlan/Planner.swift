@@ -18,10 +18,13 @@ package struct Planner {
 
   /// Returns the plan; in an unattended run, changes that need interactive approval are deferred.
   ///
+  /// A resource in `refusals` is refused if it has a change.
+  ///
   /// - Throws: diagnostics for duplicate resources, unknown dependencies and dependency cycles.
   package static func plan(
     _ desired: DesiredState, observation: Observation, fingerprints: any Fingerprinter,
-    warnings: [Diagnostic] = [], approval: Approval = .reviewed
+    warnings: [Diagnostic] = [], refusals: [ResourceAddress: Diagnostic] = [:],
+    approval: Approval = .reviewed
   ) throws(Diagnostics) -> Plan {
     var planner = Planner(
       facts: FactReader(observation: observation, fingerprints: fingerprints), approval: approval)
@@ -29,7 +32,7 @@ package struct Planner {
     let stages = desired.stages.map { stage in
       ComparedStage(title: stage.title, items: stage.items.map { planner.compare($0) })
     }
-    var refusals: [ResourceAddress: Diagnostic] = [:]
+    var refusals: [ResourceAddress: Diagnostic] = refusals
     while true {
       let builder = PlanBuilder(stages, refusals: refusals, isUnattended: approval != .reviewed)
       guard builder.problems.isEmpty else { throw Diagnostics(builder.problems) }

@@ -20,14 +20,23 @@ package struct RootOnlyTasks {
     calls.map(\.host).uniqued().map { FactQuery(Account.fact, on: $0).optional(as: .root) }
   }
 
-  /// Returns one error per task, even if the task runs on several hosts.
-  package func refusals(_ observation: Observation) -> [Diagnostic] {
-    calls.filter { call in
-      guard let account = observation.value(of: Account.fact, on: call.host) else { return false }
-      return call.become != .never || account.isEscalated
-    }.map {
-      .needsRoot(insteadOf: $0.become, because: "\($0.module) requires root", at: $0.location)
-    }.uniqued()
+  /// Returns the error for each resource whose task does not run as root.
+  package func refusals(of resources: some Sequence<any Resource>, _ observation: Observation)
+    -> [ResourceAddress: Diagnostic]
+  {
+    let byHost: [HostName?: [TaskCall]] = Dictionary(grouping: calls, by: \.host)
+    var found: [ResourceAddress: Diagnostic] = [:]
+    for resource in resources {
+      guard
+        let call = byHost[resource.address.host]?.first(where: { $0.location == resource.location }
+        ),
+        call.become != .never
+          || observation.value(of: Account.fact, on: call.host)?.isEscalated == true
+      else { continue }
+      found[resource.address] = .needsRoot(
+        insteadOf: call.become, because: "\(call.module) requires root", at: call.location)
+    }
+    return found
   }
 }
 

@@ -100,18 +100,17 @@ struct TaskUser: Sendable {
     let defaults = FileDefaults(
       owner: account.user.number, group: account.groups[0].number, umask: account.umask)
     guard !account.isRoot else { return try body(&facts, FileDefaults(umask: account.umask)) }
-    let canBecomeRoot: Bool =
-      facts.observation.answer(Account.fact.request.id, on: host)?.failure == nil
+    let rootFailure = facts.observation.answer(Account.fact.request.id, on: host)?.failure
     let obstacle = rootRequirement(for: account, access, facts)
     if access.isReadable {
       let outcome = try body(&facts, defaults)
       if case .unchanged = outcome { return outcome }
       if obstacle == nil {
-        return assigningUser(outcome, as: account, isFenced: canBecomeRoot)
+        return assigningUser(outcome, as: account, isFenced: rootFailure == nil)
       }
     }
     facts.user = .root
-    if obstacle == nil, canBecomeRoot {
+    if obstacle == nil, rootFailure == nil {
       // The user gains access only through an earlier task, so read the current state as root.
       let outcome = try body(&facts, defaults)
       guard case .change(let change) = outcome, change.action != .create else {
@@ -119,6 +118,12 @@ struct TaskUser: Sendable {
       }
     }
     let cause = obstacle ?? RootRequirement(reason: "\(userDescription) cannot read \(path)")
+    // Without sudo, `become` would not help, and the user's other tasks can still run.
+    if var failure = rootFailure {
+      failure.reason = "\(failure.summary); the task needs root because \(cause.reason)"
+      failure.summary = "cannot manage \(path) without root"
+      throw failure
+    }
     return .refused(
       .needsRoot(insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location))
   }

@@ -192,11 +192,10 @@ package struct CommandContext {
     let observation = try await observe()
     let warnings = try await runPreflights(observation)
     if let path { try save(observation, to: path) }
-    let refusals: [Diagnostic] = RootOnlyTasks(project.tasks).refusals(observation)
-    guard refusals.isEmpty else { throw Failure(.refused, refusals) }
     var plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: fingerprints,
       warnings: warnings + project.warnings,
+      refusals: RootOnlyTasks(project.tasks).refusals(of: project.desired.resources, observation),
       approval: approval)
     let identity =
       checksIdentity

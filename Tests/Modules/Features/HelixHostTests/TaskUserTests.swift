@@ -93,10 +93,10 @@ struct TaskUserTests {
 
   /// Expects that the last task is refused, and returns the reason.
   @discardableResult
-  private func expectRefusal(_ tasks: [TaskCall], on shell: MultiUserShell = MultiUserShell())
+  private func expectRefusal(_ tasks: [TaskCall])
     async throws -> String?
   {
-    let plan = try await LocalTaskRunner(remote: shell).plan(tasks)
+    let plan = try await LocalTaskRunner(remote: MultiUserShell()).plan(tasks)
     #expect(plan.refusals.map(\.summary) == ["the task needs root, but become: true is missing"])
     #expect(plan.refusals.first?.location == SourceLocation(file: "site.yaml", line: 3, column: 7))
     #expect(plan.pendingChanges.count == tasks.count - 1)
@@ -143,12 +143,20 @@ struct TaskUserTests {
     #expect(plan.warnings == [])
   }
 
-  @Test("refuses a path that the login user cannot write or see", arguments: [true, false])
-  func refusesWithoutPermission(hasSudo: Bool) async throws {
+  @Test("refuses a path that the login user cannot write or see")
+  func refusesWithoutPermission() async throws {
     try runScript("mkdir -m 700 private; touch private/f")
-    let shell = MultiUserShell(hasSudo: hasSudo)
-    try await expectRefusal([task("copy", "f")], on: shell)
-    try await expectRefusal([task("file", "private/f", ["state": "absent"])], on: shell)
+    try await expectRefusal([task("copy", "f")])
+    try await expectRefusal([task("file", "private/f", ["state": "absent"])])
+  }
+
+  @Test("defers a task if only root can see its path and sudo is unavailable")
+  func defersWithoutSudo() async throws {
+    try runScript("mkdir -m 700 private; touch private/f")
+    let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
+      .plan([task("file", "private/f", ["state": "absent"])])
+    #expect(
+      plan.deferredScopes.map(\.reason) == ["cannot manage \(directory("private/f")) without root"])
   }
 
   @Test("a file of root that needs no change is not refused")
@@ -209,14 +217,14 @@ struct TaskUserTests {
 
 @Suite("tasks that need root")
 struct RootOnlyTasksTests {
-  private func refusals(invoker: String) -> [String] {
-    let hosts: [HostName] = ["a", "b"]
-    let tasks = RootOnlyTasks(
-      hosts.map {
-        TaskCall(
-          module: "ansible.builtin.apt", arguments: Mapping(), host: $0, title: "apt",
-          become: .never, location: SourceLocation(file: "site.yaml", line: 3, column: 7))
-      })
+  private func refusals(invoker: String) throws -> [String] {
+    let place = SourceLocation(file: "site.yaml", line: 3, column: 7)
+    let name = Mapping.Entry(
+      key: "name", keyLocation: place, value: YAMLNode(.text("jq"), at: place))
+    let call = TaskCall(
+      module: "ansible.builtin.apt", arguments: Mapping([name]), host: "a", title: "apt",
+      become: .never, location: place)
+    let tasks = RootOnlyTasks([call])
     let answer = FactAnswer(
       status: 0,
       output: "id uid=0(root) gid=0(root) groups=0(root)\numask 0022\ninvoker \(invoker)\n")
@@ -224,12 +232,13 @@ struct RootOnlyTasksTests {
     for query in tasks.facts {
       observation.hosts[query.host] = .answered([query.request.id: answer])
     }
-    return tasks.refusals(observation).map(\.summary)
+    return tasks.refusals(of: [try NativeModules.resource(for: call)], observation).values.map(
+      \.summary)
   }
 
-  @Test("refuses once if tasks lack become: true and the login user is not root")
-  func missingBecome() {
-    #expect(refusals(invoker: "ops") == ["the task needs root, but become: true is missing"])
-    #expect(refusals(invoker: "") == [])
+  @Test("refuses a task that lacks become: true if the login user is not root")
+  func missingBecome() throws {
+    #expect(try refusals(invoker: "ops") == ["the task needs root, but become: true is missing"])
+    #expect(try refusals(invoker: "") == [])
   }
 }
