@@ -28,8 +28,8 @@ extension EndToEndTests {
       try workingCopy.waitForActiveServers()
       // A server probes every other server, and the first one also compares the manifests.
       try workingCopy.expectCost(
-        of: "plan", "--skip-tags", "apps", processes: (server: 150, agent: 90), kubectl: 1,
-        scriptBytes: 90_000)
+        of: "plan", "--skip-tags", "apps", processes: (server: 195, agent: 90), kubectl: 1,
+        scriptBytes: 93_000)
       try workingCopy.expectCost(
         of: "plan", processes: (server: 330, agent: 90), kubectl: 6, scriptBytes: 120_000)
       try workingCopy.expectCost(

@@ -57,7 +57,7 @@ reset_addresses() {
   local namespace
   namespace=$(node_namespace "$1")
   [[ $1 != cloud-* ]] && ip -netns "$namespace" -4 address flush dev eth0 2>/dev/null || return 0
-  ip -netns "$namespace" address add "$(address_of "$1")/24" dev eth0
+  ip -netns "$namespace" address replace "$(address_of "$1")/24" dev eth0
 }
 
 # cut_cable NODE and mend_cable NODE: pull the node's plug out of the bridge, and put it back.
