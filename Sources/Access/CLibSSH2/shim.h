@@ -63,11 +63,6 @@ static inline unsigned char *helix_copy(const void *bytes, size_t count) {
   return copy;
 }
 
-// SHA-256 of `bytes`; false when libcrypto refuses.
-static inline int helix_sha256(const void *bytes, size_t count, unsigned char digest[32]) {
-  return EVP_Digest(bytes, count, digest, NULL, EVP_sha256(), NULL);
-}
-
 // SHA-1, which names sockets in ssh's configuration.
 static inline int helix_sha1(const void *bytes, size_t count, unsigned char digest[20]) {
   return EVP_Digest(bytes, count, digest, NULL, EVP_sha1(), NULL);

@@ -2,7 +2,7 @@ package import HelixModel
 
 /// A step that runs one command of a rollout hook.
 ///
-/// Hook steps are recognized by ID, so they are also found in plans saved by earlier versions.
+/// Hook steps are recognized by ID, so a saved plan needs no key for them.
 package struct HookStep: Hashable, Sendable, CustomStringConvertible {
   /// The point at which a hook runs.
   ///

@@ -12,7 +12,7 @@ package struct Plan: Sendable, Codable {
   /// The check to run before any step that may affect etcd quorum; nil if there is no such step.
   package var quorum: QuorumCheck?
   package var warnings: [Diagnostic]
-  /// The cluster name; nil if the inventory has no cluster or an older version saved the plan.
+  /// The cluster name; nil if the inventory has no cluster or an early build of 0.1 saved the plan.
   package var cluster: String?
   package var notes = PlanNotes()
 

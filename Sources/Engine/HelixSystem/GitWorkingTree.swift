@@ -25,8 +25,12 @@ package struct GitWorkingTree: Sendable {
   }
 
   /// Returns the tracked files in a directory, relative to it.
+  ///
+  /// Git would refuse another user's repository, because its `core.fsmonitor` can run a program.
   package static func trackedFiles(in directory: String) -> Set<String> {
-    Set((git("-C", directory, "ls-files", "-z") ?? "").split(separator: "\0").map(String.init))
+    let listed: String? = git(
+      "-c", "safe.directory=*", "-c", "core.fsmonitor=", "-C", directory, "ls-files", "-z")
+    return Set((listed ?? "").split(separator: "\0").map(String.init))
   }
 
   /// Lists files and directories recursively, without following symbolic links.

@@ -38,22 +38,23 @@ struct YAMLExampleTests {
   }
 }
 
-/// The released example project, with some files replaced.
+/// The example project, with some files replaced.
 ///
 /// Its linode.yaml and aws.yaml are enabled.
 private struct ExampleProject: SourceReader {
+  private static let clouds = ["aws.yaml", "linode.yaml"]
   let replacing: [String: String]
 
   func text(of path: String) throws(Diagnostic) -> String? {
-    replacing[path]
-      ?? (try? String(contentsOf: repository.appending(path: path), encoding: .utf8))
+    let stored = Self.clouds.contains(path.baseName) ? "inventory/clouds/\(path.baseName)" : path
+    return replacing[path]
+      ?? (try? String(contentsOf: repository.appending(path: stored), encoding: .utf8))
   }
 
   func names(in folder: String) -> [String]? {
-    try? FileManager.default.contentsOfDirectory(
-      atPath: repository.appending(path: folder).path
-    )
-    .sorted()
+    let names = try? FileManager.default.contentsOfDirectory(
+      atPath: repository.appending(path: folder).path)
+    return names?.flatMap { $0 == "clouds" ? Self.clouds : [$0] }.sorted()
   }
 }
 

@@ -29,10 +29,7 @@ package struct Timestamp: Hashable, Sendable {
       return nil
     }
     offset = zone.hasSuffix("00:00") ? "Z" : zone
-    // The parser accepts hour 24 and 30 February.
-    guard UTCTimestamp.seconds(dateTime).map(UTCTimestamp.text(seconds:)) == "\(dateTime)Z" else {
-      return nil
-    }
+    guard hasValidRanges else { return nil }
   }
 
   /// Creates a UTC timestamp from Unix time.
@@ -50,6 +47,14 @@ package struct Timestamp: Hashable, Sendable {
   /// The timestamp with nanoseconds, which is the form used to encrypt time values.
   package var rfc3339Nano: String {
     dateTime + (fraction.isEmpty ? "" : "." + fraction) + offset
+  }
+
+  /// Foundation's calendar lacks ten days of 1582, which Go accepts.
+  private var hasValidRanges: Bool {
+    let numbers = dateTime.split { !$0.isNumber }.compactMap { Int($0) }
+    guard numbers.count == 6 else { return false }
+    return (1...12).contains(numbers[1]) && (1...31).contains(numbers[2]) && numbers[3] < 24
+      && numbers[4] < 60 && numbers[5] < 60
   }
 
   private static func isDigit(_ byte: UInt8) -> Bool { (48...57).contains(byte) }

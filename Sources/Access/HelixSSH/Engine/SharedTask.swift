@@ -1,6 +1,5 @@
 import Synchronization
 import Dispatch
-import Glibc
 
 /// Shares one task among concurrent callers, so that they all receive the same value or error.
 ///

@@ -1,3 +1,4 @@
+import HelixSystem
 private import CLibSSH2
 import HelixModel
 
@@ -22,10 +23,7 @@ struct HostKey: Hashable, Sendable {
 
   /// The `SHA256:…` fingerprint, as printed by `ssh-keygen -l`.
   var fingerprint: String {
-    var digest = [UInt8](repeating: 0, count: 32)
-    _ = helix_sha256(blob, blob.count, &digest)
-    let encoded = Base64.encode(digest)
-    return "SHA256:" + encoded.prefix { $0 != "=" }
+    "SHA256:" + Base64.encode(sha256Digest(of: blob), isPadded: false)
   }
 
   /// The size of the RSA modulus in bits; nil for other key types.

@@ -19,14 +19,14 @@ extension SavedPlan {
     }
   }
 
-  /// Begins with the likely cause if another version wrote the plan, because its facts and steps may differ.
+  /// Also reports if another version wrote the plan, because its facts and steps may differ.
   private func staleFailure(_ differences: [Diagnostic]) -> Failure {
     guard writtenBy != Build.description else { return Failure(.refused, differences) }
     let version = Diagnostic(
-      "saved plan is stale: another version of helix-infra wrote it",
+      "another version of helix-infra wrote the saved plan",
       reason: "it is from \(writtenBy ?? "0.3.0 or earlier"), and this is \(Build.description)",
       remedy: "run \(.plan), then review and apply the new plan")
-    return Failure(.refused, [version] + differences)
+    return Failure(.refused, differences + [version])
   }
 
   private static func differentChangeError(_ address: ResourceAddress) -> Diagnostic {

@@ -151,7 +151,7 @@ final class FailoverSites: ClusterSites {
           + (isBackedUp ? "deleted without them" : "kept and still billed"),
         reason: isBackedUp
           ? "every claim is in the final backup"
-          : "they may have data that is in no backup; older versions of helix-infra would delete them",
+          : "they may have data that is in no backup",
         remedy: "update your IAM policy with the output of: \(.failoverPolicy)"
           + (isBackedUp ? "" : "; to list the disks, run: \(.failoverStatus)"),
         severity: .warning)

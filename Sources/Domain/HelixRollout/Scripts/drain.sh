@@ -6,7 +6,7 @@
 #
 # kubectl exits at the first API error, such as "etcdserver: leader changed" (kubectl pkg/drain/drain.go, `evictPods`
 # and `waitForDelete`). A rollout causes such errors, because it restarts servers. Permanent errors have the same exit
-# status, so they are retried too.
+# status, so they are retried too. `helix_kubectl` would hold back the errors about pods that block the drain.
 helix_drain() (
   node=$1 seconds=$2
   shift 2

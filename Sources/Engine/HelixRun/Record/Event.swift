@@ -74,7 +74,7 @@ extension Event {
     package var user: String?
     /// The hosts with changes; the cluster scope counts as a host.
     package var hosts: [String]?
-    /// The cluster name; nil if there is no cluster or the run record is from an older version.
+    /// The cluster name; nil if there is no cluster or the run record is from an early build of 0.1.
     package var cluster: String?
     /// The run's inputs and planned changes; nil in older records.
     package var overview: RunOverview?

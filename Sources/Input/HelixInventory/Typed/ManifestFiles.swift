@@ -305,7 +305,9 @@ extension ManifestFiles {
         "the Kubernetes object has no valid name",
         metadata.mapping["name"].map {
           "metadata.name must be a non-empty string, but is \($0.value.typeName)"
-        }, "set metadata.name",
+        },
+        metadata.mapping["name"]?.sourceText == nil
+          ? "set metadata.name" : "put the value in quotes",
         metadata.mapping["name"]?.location ?? metadata.location)
     }
     return nil

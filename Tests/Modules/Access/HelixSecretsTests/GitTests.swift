@@ -53,6 +53,17 @@ struct GitTests {
     #expect(throws: Diagnostic.self) { try store.value(of: SecretName("token")) }
   }
 
+  @Test(
+    "detects a tracked secret file in another user's repository",
+    .enabled(if: geteuid() == 0, "needs root"))
+  func foreignRepository() throws {
+    try runGit("add", "-f", "project/secrets")
+    try runGit("config", "core.fsmonitor", "touch \(scratch.file("ran"))")
+    try #require(chown(scratch.file(".git"), 65534, 65534) == 0)
+    #expect(throws: Diagnostic.self) { try store.value(of: SecretName("token")) }
+    #expect(!FileManager.default.fileExists(atPath: scratch.file("ran")))
+  }
+
   @Test("detects a tracked secret file in a linked git worktree")
   func worktree() throws {
     try scratch.write("x", to: "project/other")

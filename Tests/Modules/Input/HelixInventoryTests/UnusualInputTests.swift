@@ -41,10 +41,12 @@ struct UnusualInputTests {
       ])
   }
 
-  @Test("a label that kubectl does not read as a string is an error", arguments: ["12e3", "y"])
-  func ambiguousLabel(value: String) {
+  @Test(
+    "a name or label that kubectl does not read as a string is an error",
+    arguments: ["name: y", "name: a, labels: { a: 12e3 }"])
+  func ambiguousMetadata(fields: String) {
     let error = #expect(throws: Diagnostics.self) {
-      try read(manifest: "kind: ConfigMap\nmetadata: { name: a, labels: { commit: \(value) } }")
+      try read(manifest: "kind: ConfigMap\nmetadata: { \(fields) }")
     }
     #expect(error?.all.map(\.remedy) == ["put the value in quotes"])
   }

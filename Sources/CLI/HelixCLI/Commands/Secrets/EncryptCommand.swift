@@ -55,7 +55,7 @@ struct EncryptCommand: AsyncParsableCommand {
 
   /// Whether git ignores an encrypted file that should be committed.
   ///
-  /// Earlier versions of `init` wrote a .gitignore that excludes the subdirectories of secrets/.
+  /// A .gitignore that excludes `secrets/*` also excludes its subdirectories.
   private var isIgnoredByMistake: Bool {
     guard file.hasPrefix("secrets/"), file.hasSuffix(".sops.yaml") else { return false }
     let git = GitWorkingTree()

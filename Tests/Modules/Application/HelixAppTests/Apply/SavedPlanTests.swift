@@ -48,7 +48,7 @@ struct SavedPlanTests {
   }
 
   @Test(
-    "the refusal of a stale plan begins with the other version that wrote it",
+    "the refusal of a stale plan names another version that wrote it",
     arguments: [true, false])
   func otherVersion(isOlder: Bool) throws {
     var saved = savedPlan(try plan(writing: "hello"))
@@ -58,7 +58,7 @@ struct SavedPlanTests {
       try saved.refuseDifferingChanges(now: plan(writing: "other"), key: fingerprinter("a"))
     }
     #expect(
-      failure?.diagnostics.first?.summary.hasSuffix("another version of helix-infra wrote it")
+      failure?.diagnostics.last?.summary.hasPrefix("another version of helix-infra")
         == isOlder)
   }
 

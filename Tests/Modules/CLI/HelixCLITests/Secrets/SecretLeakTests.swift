@@ -219,7 +219,7 @@ struct SecretLeakTests {
       "printf 'a: 1\\npin: \(value)\\n' >secrets/a.sops.yaml; \(encrypt)", 23, "a.sops.yaml:2:")
     try project.expect(
       """
-      printf 'a: 1.5\\nc: 10.0.0.1:80\\nb: true\\npin: "\(value)"\\n' | tee ../plain >secrets/a.sops.yaml; \(encrypt)
+      printf 'a: 1.5\\nd: 1582-10-10T00:00:00Z\\nc: 10.0.0.1:80\\nb: true\\npin: "\(value)"\\n' | tee ../plain >secrets/a.sops.yaml; \(encrypt)
       helix-infra secrets decrypt secrets/a.sops.yaml | cmp - ../plain
       """, 0, "")
   }
