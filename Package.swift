@@ -149,7 +149,8 @@ let package = Package(
 
     module(
       "HelixAdoption", in: "Features",
-      ["HelixCluster", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+      ["HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"],
+      hasScripts: true),
     module(
       "HelixAnsible", in: "Features", ["HelixCluster", "HelixModel", "HelixPlan", "HelixSpec"],
       hasScripts: true),

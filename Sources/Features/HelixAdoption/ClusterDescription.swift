@@ -20,6 +20,7 @@ package struct ClusterDescription {
 
   private let cluster: RunningCluster
   private let settings: ImportedSettings
+  /// The value of `k3s.endpoint`, as YAML.
   private let endpoint: String?
   private let token: SecretName
 
@@ -27,7 +28,8 @@ package struct ClusterDescription {
   package init(_ cluster: RunningCluster, secretPrefix: String = "") {
     let endpoint = cluster.endpoint
     self.cluster = cluster
-    self.endpoint = endpoint.address
+    self.endpoint =
+      cluster.virtualIP.map { "{ address: \(yamlScalar($0)) }" } ?? endpoint.address.map(yamlScalar)
     settings = ImportedSettings(cluster, secretPrefix: secretPrefix)
     token = SecretName("\(secretPrefix)k3s-token")
     secrets = settings.secrets.merging([token: cluster.token]) { _, token in token }
@@ -41,7 +43,7 @@ package struct ClusterDescription {
       "  version: \(cluster.version)", "  servers: \(hostPattern([cluster.servers]))",
     ]
     if !cluster.agents.isEmpty { lines.append("  agents: \(hostPattern([cluster.agents]))") }
-    if let endpoint { lines.append("  endpoint: \(yamlScalar(endpoint))") }
+    if let endpoint { lines.append("  endpoint: \(endpoint)") }
     lines.append("  token: \(Self.text(of: .secret(token)))")
     let sections = [
       ("config", settings.clusterWideSettings), ("server-config", settings.servers),

@@ -18,6 +18,8 @@ struct NodeFiles: Sendable {
   var hasRegistries: Bool
   /// The UpgradePlans with which another tool upgrades k3s.
   var upgradePlans: [String]
+  /// The virtual IP for which helix-infra has configured keepalived.
+  var virtualIP: String?
 
   /// The top-level entries that k3s itself creates in server/manifests (see `manifests` in the k3s repository).
   private static let packagedManifests = Set(
@@ -53,6 +55,7 @@ struct NodeFiles: Sendable {
       loadBalancers: lines.all("daemonset").filter {
         $0.contains("kube-vip") || $0.contains("metallb")
       },
-      hasRegistries: lines.has("registries"), upgradePlans: ForeignUpgradePlans.names(in: lines))
+      hasRegistries: lines.has("registries"), upgradePlans: ForeignUpgradePlans.names(in: lines),
+      virtualIP: lines["virtual-ip"].flatMap { isIPAddress($0) ? $0 : nil })
   }
 }

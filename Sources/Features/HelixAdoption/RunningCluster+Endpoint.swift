@@ -2,6 +2,12 @@ import HelixCluster
 import HelixModel
 
 extension RunningCluster {
+  /// The virtual IP that helix-infra provides on every server; without it in cluster.yaml, `apply` would remove it.
+  var virtualIP: String? {
+    let addresses: Set<String?> = Set(servers.map(\.files.virtualIP))
+    return addresses.count == 1 ? addresses.first ?? nil : nil
+  }
+
   /// The join address to import as `k3s.endpoint`, and a note for each rejected join address.
   var endpoint: (address: String?, notes: [Diagnostic]) {
     var usable: [String] = []

@@ -7,6 +7,7 @@ helix_plan_rows=${helix_plan_rows?}
 
 . token.sh
 . kubectl.sh
+. keepalived.sh
 
 [ ! -f /etc/rancher/k3s/registries.yaml ] || echo registries
 if [ -n "$helix_server" ]; then
@@ -17,6 +18,9 @@ if [ -n "$helix_server" ]; then
     helix_read_token "$helix_server/$helix_name" || exit
     printf '%s %s\n' "$helix_name" "$helix_rest"
   done
+  if helix_address=$(helix_managed_address) && systemctl is-enabled --quiet keepalived 2>/dev/null; then
+    echo "virtual-ip $helix_address"
+  fi
   (cd "$helix_server/manifests" 2>/dev/null && find . ! -type d) | sed 's|^\./|manifest |'
   helix_kubectl_within 10 get daemonsets --all-namespaces \
     -o 'jsonpath={range .items[*]}daemonset {.metadata.namespace}/{.metadata.name}{"\n"}{end}' 2>/dev/null

@@ -93,6 +93,15 @@ struct ImportedValuesTests {
     #expect(try observe(server).secrets.contains("etcd-s3-secret-key=12345e67"))
   }
 
+  @Test("imports the virtual IP of helix-infra, although no node has joined through it")
+  func importsVirtualIP() throws {
+    let server = { (name: HostName) in
+      ObservedHost(name, "server --tls-san 10.0.0.9").with { $0.files = ["virtual-ip 10.0.0.9"] }
+    }
+    let cluster = try observe(server("m1"), server("m2"), server("m3")).cluster
+    #expect(cluster.endpoint == "10.0.0.9" && cluster.usesVirtualIP)
+  }
+
   @Test("skips a join address that would be invalid as an endpoint")
   func skipsInvalidEndpoint() throws {
     let result = try observe(
