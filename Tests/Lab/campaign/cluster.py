@@ -84,6 +84,7 @@ class Cluster:
         run([LAB / "example", "--set-up", binary, directory, lab.directory],
             env={**os.environ, "LAB_K3S_VERSION": VERSION})
         self.set_token("the-first-token-of-the-campaign")
+        self.set_token("the-token-of-the-agents", "agent-token")
         self.edit("strategy: controller", "strategy: ssh")
         self.edit("\nk3s:\n", "\nrollout: { watch: 5s }\nk3s:\n")
         # The database's budget allows no eviction, so its node would be deferred for ever.
@@ -104,9 +105,9 @@ class Cluster:
         inventory = {"k3s_cluster": {"vars": {"packages": ["sudo"]}, "children": children}}
         (self.directory / "inventory/hosts.yaml").write_text(json.dumps(inventory, indent=2))
 
-    def set_token(self, token):
+    def set_token(self, token, name="k3s-token"):
         subprocess.run(
-            [self.binary, "secrets", "set", "secrets/cluster.sops.yaml", '["k3s-token"]'], input=token, text=True,
+            [self.binary, "secrets", "set", "secrets/cluster.sops.yaml", f'["{name}"]'], input=token, text=True,
             cwd=self.directory, env={"XDG_CONFIG_HOME": str(self.lab.directory / "config")}, check=True, capture_output=True)
 
     def edit(self, old, new):
