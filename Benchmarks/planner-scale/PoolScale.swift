@@ -1,10 +1,10 @@
-import RecordedHosts
 import Foundation
 import HelixApp
 import HelixCLI
 import HelixModel
 import HelixPlan
 import HelixSecrets
+import RecordedHosts
 
 /// Compares the planning time for a pool of 500 machines with that for a pool of 50.
 ///

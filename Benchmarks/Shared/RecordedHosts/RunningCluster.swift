@@ -1,7 +1,7 @@
-import HelixSystem
 import HelixModel
 import HelixPlan
 import HelixSecrets
+import HelixSystem
 
 /// The recorded facts of a running cluster with three servers, extended to any number of agents.
 struct RunningCluster {

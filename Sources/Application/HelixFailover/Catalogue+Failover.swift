@@ -1,7 +1,7 @@
-import HelixSpec
 package import HelixApp
 import HelixModel
 import HelixPlan
+import HelixSpec
 
 extension Catalogue {
   /// Returns a copy of the catalogue with the failover role, resources and preflight check added.

@@ -1,4 +1,3 @@
-import HelixSystem
 internal import ArgumentParser
 import Dispatch
 import FoundationEssentials
@@ -6,6 +5,7 @@ import Glibc
 import HelixApp
 import HelixInventory
 import HelixModel
+import HelixSystem
 internal import Synchronization
 
 /// Output of a command: results on stdout, everything else on stderr.

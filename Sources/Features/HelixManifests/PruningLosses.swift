@@ -1,6 +1,6 @@
-import HelixPlan
 import HelixKubernetes
 import HelixModel
+import HelixPlan
 import HelixSpec
 
 /// The volumes and objects that are affected when an object is deleted.

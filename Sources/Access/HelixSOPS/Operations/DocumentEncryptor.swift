@@ -1,5 +1,5 @@
-import HelixYAML
 import HelixModel
+import HelixYAML
 
 /// Encrypts a document's values and computes its MAC.
 struct DocumentEncryptor {

@@ -1,7 +1,7 @@
-import Synchronization
 import Glibc
 import HelixModel
 import HelixSystem
+import Synchronization
 
 /// Reads SSH config files and the files that they include.
 struct ConfigFileReader {

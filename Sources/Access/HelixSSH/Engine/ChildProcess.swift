@@ -1,7 +1,7 @@
-import Synchronization
 private import CLibSSH2
 import Glibc
 import HelixSystem
+import Synchronization
 
 /// A child process whose exit is observed on an event loop, without blocking a thread.
 ///

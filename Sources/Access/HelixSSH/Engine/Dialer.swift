@@ -1,6 +1,6 @@
-import Synchronization
 import Glibc
 import HelixSystem
+import Synchronization
 
 /// An address that a socket can be connected to.
 struct SocketAddress: Hashable, Sendable {

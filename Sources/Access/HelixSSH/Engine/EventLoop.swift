@@ -1,6 +1,6 @@
-import Synchronization
 private import CLibSSH2
 import Glibc
+import Synchronization
 
 /// A thread that runs actor jobs, descriptor event handlers and timers.
 ///

@@ -1,5 +1,5 @@
-import Synchronization
 import Dispatch
+import Synchronization
 
 /// Shares one task among concurrent callers, so that they all receive the same value or error.
 ///

@@ -1,6 +1,6 @@
-import Synchronization
 private import CLibSSH2
 import HelixModel
+import Synchronization
 
 /// Handles keyboard-interactive authentication by answering only the first password prompt.
 ///

@@ -1,7 +1,7 @@
-import Synchronization
 private import CLibSSH2
 import Glibc
 import HelixModel
+import Synchronization
 
 /// A terminal that reads a secret without echo.
 struct SecretTerminal: ~Copyable {

@@ -1,5 +1,5 @@
-import HelixModel
 import Glibc
+import HelixModel
 
 /// The state of one call to `SSHSession.run`.
 ///

@@ -1,5 +1,5 @@
-import Synchronization
 import HelixModel
+import Synchronization
 
 /// Manages the shared connection to a host: connects on first use, and reconnects after a failure.
 actor HostLink {

@@ -1,6 +1,6 @@
-import HelixSystem
 private import CLibSSH2
 import HelixModel
+import HelixSystem
 
 /// A public key in SSH wire format.
 struct HostKey: Hashable, Sendable {

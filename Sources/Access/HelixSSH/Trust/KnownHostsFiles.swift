@@ -1,7 +1,7 @@
-import Synchronization
 import Glibc
 import HelixModel
 import HelixSystem
+import Synchronization
 
 /// Caches known_hosts files until they change, and appends accepted keys.
 final class KnownHostsFiles: Sendable {

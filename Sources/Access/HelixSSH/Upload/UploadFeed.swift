@@ -1,6 +1,6 @@
-import Synchronization
 private import CLibSSH2
 import HelixModel
+import Synchronization
 
 /// Streams a file to a remote command, starting at a given block.
 ///

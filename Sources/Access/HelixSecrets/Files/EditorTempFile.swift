@@ -1,7 +1,7 @@
-import HelixSystem
 internal import FoundationEssentials
 internal import Glibc
 package import HelixModel
+import HelixSystem
 
 /// A temporary plaintext file on an in-memory file system, for use by an editor.
 package struct EditorTempFile: Sendable {

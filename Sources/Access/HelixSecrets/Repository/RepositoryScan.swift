@@ -1,10 +1,10 @@
-internal import HelixSystem
 internal import Dispatch
 internal import FoundationEssentials
 internal import Glibc
 internal import HelixAge
 import HelixModel
 package import HelixSOPS
+internal import HelixSystem
 private import Synchronization
 
 /// The results of a scan of a repository, by file.

@@ -1,7 +1,7 @@
-import HelixRun
 import HelixLinode
 import HelixModel
 import HelixPlan
+import HelixRun
 import HelixSecrets
 
 /// Checks that a saved plan can still be applied exactly as planned.

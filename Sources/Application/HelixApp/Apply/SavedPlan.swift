@@ -1,10 +1,10 @@
-import HelixRun
-import Glibc
-import HelixSystem
 import FoundationEssentials
+import Glibc
 package import HelixModel
 package import HelixPlan
+import HelixRun
 package import HelixSecrets
+import HelixSystem
 
 /// The plan document that `--json` prints and `--out` writes.
 package struct SavedPlan: Codable, Sendable {

@@ -1,9 +1,9 @@
-import HelixSystem
 import FoundationEssentials
 import HelixModel
 import HelixRun
 import HelixSecrets
 import HelixSpec
+import HelixSystem
 
 /// Returns `helix-autoscaler` and `helix-autoscaler-ARCHITECTURE` from the directory of the running executable.
 func autoscalerPrograms() throws(Diagnostics) -> [LocalProgram] {

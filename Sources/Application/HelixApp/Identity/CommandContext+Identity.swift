@@ -1,8 +1,8 @@
-import HelixPreflight
 import HelixCluster
 import HelixK3s
 import HelixModel
 import HelixPlan
+import HelixPreflight
 import HelixRun
 import HelixSpec
 

@@ -1,7 +1,7 @@
-import HelixPlan
 import HelixCluster
 import HelixInventory
 import HelixModel
+import HelixPlan
 import HelixRun
 package import HelixSpec
 import HelixSystem

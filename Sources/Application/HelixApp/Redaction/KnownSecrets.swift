@@ -1,10 +1,10 @@
-import HelixSystem
 import FoundationEssentials
 import HelixCluster
 package import HelixModel
 package import HelixRun
 package import HelixSecrets
 package import HelixSpec
+import HelixSystem
 
 /// The secrets to redact from logs and other output of the hosts and the cluster.
 package struct KnownSecrets {

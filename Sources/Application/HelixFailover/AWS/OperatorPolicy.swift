@@ -1,5 +1,5 @@
-import HelixKubernetes
 import HelixCluster
+import HelixKubernetes
 package import HelixModel
 package import HelixSpec
 

@@ -1,8 +1,8 @@
-import HelixSystem
 import FoundationEssentials
 import HelixApp
 import HelixModel
 import HelixSpec
+import HelixSystem
 
 /// The generated hosts file of a failover target.
 ///

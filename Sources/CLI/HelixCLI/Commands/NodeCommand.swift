@@ -1,5 +1,5 @@
-import HelixApp
 import ArgumentParser
+import HelixApp
 import HelixK3sOps
 
 /// The subcommands that manage nodes without a playbook.

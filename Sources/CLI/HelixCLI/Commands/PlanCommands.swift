@@ -1,4 +1,3 @@
-import HelixSystem
 import ArgumentParser
 import FoundationEssentials
 import HelixApp
@@ -6,6 +5,7 @@ import HelixFailover
 import HelixModel
 import HelixPlan
 import HelixRun
+import HelixSystem
 
 /// Shows what `apply` would change, without changing anything.
 struct PlanCommand: AsyncParsableCommand {

@@ -1,10 +1,10 @@
-import HelixSystem
 import ArgumentParser
 import FoundationEssentials
 import HelixApp
 import HelixModel
 import HelixPlan
 import HelixRun
+import HelixSystem
 
 /// Writes a saved plan or a run record as an HTML page.
 struct ReportCommand: AsyncParsableCommand {

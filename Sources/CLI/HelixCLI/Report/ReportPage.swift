@@ -1,6 +1,6 @@
-import HelixSystem
 import HelixModel
 import HelixSecrets
+import HelixSystem
 
 /// A self-contained HTML page.
 ///

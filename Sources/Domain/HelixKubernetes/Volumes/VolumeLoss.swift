@@ -1,5 +1,5 @@
-import HelixPlan
 import HelixModel
+import HelixPlan
 
 /// The effect of a node's removal, or of a reset, on the data of one volume.
 package struct VolumeLoss: Sendable {

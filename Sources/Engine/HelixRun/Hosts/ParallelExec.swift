@@ -1,5 +1,5 @@
-import Synchronization
 package import HelixModel
+import Synchronization
 
 /// Runs commands on many hosts independently, up to a parallelism limit.
 package struct ParallelExec: Sendable {

@@ -1,9 +1,9 @@
-import HelixSystem
 import Foundation
 import HelixApp
 import HelixModel
 import HelixPlan
 import HelixSecrets
+import HelixSystem
 import RecordedHosts
 import Synchronization
 import TestSupport

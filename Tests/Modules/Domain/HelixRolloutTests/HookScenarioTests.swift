@@ -1,8 +1,8 @@
-import HelixSpec
-@testable import HelixRollout
-import HelixPlan
-import HelixModel
 import HelixCluster
+import HelixModel
+import HelixPlan
+@testable import HelixRollout
+import HelixSpec
 @testable import ResourceTestSupport
 import Testing
 

@@ -1,5 +1,5 @@
-@testable import HelixApp
 import Foundation
+@testable import HelixApp
 import HelixInventory
 import HelixModel
 import HelixPlaybooks

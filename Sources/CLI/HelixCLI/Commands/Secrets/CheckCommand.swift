@@ -1,6 +1,6 @@
-import HelixModel
 import ArgumentParser
 import HelixApp
+import HelixModel
 import HelixSecrets
 
 /// Finds secrets that must not be committed.

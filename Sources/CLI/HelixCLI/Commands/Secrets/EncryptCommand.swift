@@ -1,9 +1,9 @@
-import HelixSystem
 import ArgumentParser
 import HelixApp
 import HelixModel
 import HelixSOPS
 import HelixSecrets
+import HelixSystem
 
 /// Encrypts a file with its creation rule.
 struct EncryptCommand: AsyncParsableCommand {

@@ -1,7 +1,7 @@
-import HelixPlan
 import Foundation
 @testable import HelixApp
 import HelixModel
+import HelixPlan
 import HelixRun
 import TestSupport
 import Testing

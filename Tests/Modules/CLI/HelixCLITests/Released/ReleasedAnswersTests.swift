@@ -1,10 +1,10 @@
-import HelixSystem
 import Foundation
 import HelixApp
 import HelixModel
 import HelixPlan
 import HelixRun
 import HelixSecrets
+import HelixSystem
 import TestSupport
 import Testing
 

@@ -1,5 +1,5 @@
-import HelixModel
 @testable import HelixCLI
+import HelixModel
 import HelixPlan
 @testable import ResourceTestSupport
 import Testing

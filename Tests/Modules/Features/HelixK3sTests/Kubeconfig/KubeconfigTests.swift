@@ -1,5 +1,5 @@
-import HelixCluster
 import Foundation
+import HelixCluster
 @testable import HelixK3s
 import HelixModel
 import HelixPlan
