@@ -115,9 +115,9 @@ struct VirtualIP: Resource {
         "\(unusedAddressAdvice); to replace such a program, stop it first; to inspect the"
           + " address, run: \(.asRoot("ip address show to \(ipAddress)", on: other.key))")
     }
-    // Report a conflict only if all servers are reachable. An unreachable server may be holding the address.
-    guard state.isInUseElsewhere, !serverStates.values.contains(where: \.hasVirtualIP),
-      serverStates.count == cluster.servers.count
+    // The answer may come from an unreachable server, or from one whose keepalived has released the address since.
+    guard state.isInUseElsewhere, serverStates.count == cluster.servers.count,
+      !serverStates.values.contains(where: { $0.hasVirtualIP || $0.manages(ipAddress) })
     else { return nil }
     return refusal(
       "virtual IP \(ipAddress) is in use by another machine",

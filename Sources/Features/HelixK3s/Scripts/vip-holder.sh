@@ -2,7 +2,7 @@
 #
 #   holds             this server has the address
 #   elsewhere         the address is behind a router
-#   answered          another machine responds for it
+#   answered          another machine responds for it, and keepalived does not run for it yet
 #   source ADDRESS    the server's own address in that network
 #   interface NAME
 #   active            keepalived runs
@@ -18,6 +18,8 @@ helix_address=${helix_address?}
 . package-query.sh
 . keepalived.sh
 
+helix_active=
+if systemctl is-active --quiet keepalived; then helix_active=yes && echo active; fi
 if helix_row=$(ip -o address show to "$helix_address" | grep .); then
   echo holds
   helix_interface=$(printf '%s\n' "$helix_row" | awk 'NR == 1 { print $2 }')
@@ -33,15 +35,16 @@ else
   case $helix_row in *' via '*) echo elsewhere ;; esac
   helix_interface=$(printf '%s\n' "$helix_row" | sed -n 's/.* dev \([^ ]*\).*/\1/p')
   helix_source=$(printf '%s\n' "$helix_row" | sed -n 's/.* src \([^ ]*\).*/\1/p')
-  # The connection attempt fills the neighbour table, a cache that may still have an earlier holder of the address.
-  systemctl is-active --quiet keepalived || ip neighbour flush to "$helix_address" 2>/dev/null || true
-  # shellcheck disable=SC2016  # bash expands it.
-  timeout 2 bash -c ': >"/dev/tcp/$0/6443"' "$helix_address" 2>/dev/null || true
-  ip neighbour show "$helix_address" | grep -q lladdr && echo answered
+  if [ -z "$helix_active" ] || ! grep -qswF "$helix_address" "$helix_keepalived_config"; then
+    # The connection attempt fills the neighbour table, a cache that may still have an earlier holder of the address.
+    ip neighbour flush to "$helix_address" 2>/dev/null || true
+    # shellcheck disable=SC2016  # bash expands it.
+    timeout 2 bash -c ': >"/dev/tcp/$0/6443"' "$helix_address" 2>/dev/null || true
+    ip neighbour show "$helix_address" | grep -q lladdr && echo answered
+  fi
 fi
 echo "source $helix_source"
 echo "interface $helix_interface"
-systemctl is-active --quiet keepalived && echo active
 for helix_package in keepalived curl; do command -v "$helix_package" >/dev/null || echo "missing $helix_package"; done
 { command -v keepalived && command -v curl || helix_package_manager; } >/dev/null || echo uninstallable
 if helix_managed_address >/dev/null; then

@@ -105,6 +105,14 @@ struct VirtualIPTests {
     return answers
   }
 
+  @Test("reports no conflict while keepalived runs for the address, although no server holds it")
+  func addressWithoutHolder() throws {
+    let answers = try runningServerOutputs().mapValues {
+      $0.replacing("holds\n", with: "answered\n")
+    }
+    #expect(try plan(answers).refusals.isEmpty)
+  }
+
   @Test("keeps the router ID of a renamed cluster, and gives it to a new server")
   func keepsRouterID() throws {
     var answers = try runningServerOutputs { config, _ in
@@ -326,10 +334,12 @@ struct VirtualIPTests {
     }
   }
 
-  @Test("a stale neighbor table entry does not mark the virtual IP as in use")
-  func staleNeighbour() throws {
+  @Test(
+    "a stale neighbor table entry does not mark the virtual IP as in use",
+    arguments: ["exit 3", "exit 0"])
+  func staleNeighbour(keepalivedStatus: String) throws {
     let host = try ShellHost()
-    try host.program("systemctl", "exit 3")
+    try host.program("systemctl", keepalivedStatus)
     try host.program("timeout", "exit 124")
     try host.write("\(Self.address) dev eth0 lladdr 02:00:00:00:00:01 STALE\n", to: "neighbours")
     try host.program(
