@@ -145,7 +145,8 @@ package enum RepositoryCheck {
   private static func templateValueError(_ path: String, _ place: ValueLocation) -> Diagnostic {
     Diagnostic(
       "this sample or template has a value that may be a secret",
-      reason: "its SOPS creation rule selects the value, which is not a placeholder",
+      reason:
+        "its name or its SOPS creation rule requires encryption, and the value is no placeholder",
       remedy:
         "replace the value with a placeholder such as ${NAME}; if it is no secret, add the line"
         + " \(path):sops:\(place.location.line) to .gitleaksignore", at: place.location)

@@ -197,8 +197,8 @@ private struct FileScanner: Sendable {
       if let place = places.first {
         return isTemplate ? .template(place) : .plain(places)
       }
-      if isDeclared, original == nil, let content = nothingEncrypted(in: text, nil) {
-        return content
+      if isDeclared, case .nothingEncrypted(let place, _) = nothingEncrypted(in: text, nil) {
+        return isTemplate ? .template(place) : .nothingEncrypted(place, nil)
       }
       // A binary file has no key names for the rule to match, but the whole file may still be a plaintext secret.
       return format == .binary || selection == nil ? secret : nil

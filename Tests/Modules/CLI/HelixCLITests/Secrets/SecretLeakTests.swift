@@ -274,11 +274,12 @@ struct SecretLeakTests {
       ("a.sops.yaml.example", "pg://app:R3al@db.example.com/x", 1),
       ("a.sops.yaml", "pg://${U}:${P}@db/x", 0),
       ("a.sops.yaml", "pg://app:R3al@${HOST}/x", 1),
-    ] as [(String, String, Int32)])
-  func placeholders(name: String, value: String, status: Int32) throws {
-    try project.scratch.write("password: \(value)\n", to: "project/secrets/\(name)")
+    ] as [(String, String, Int32)], ["secrets", "no-rule"])
+  func placeholders(sample: (String, String, Int32), directory: String) throws {
+    let (name, value, status) = sample
+    try project.scratch.write("password: \(value)\n", to: "project/\(directory)/\(name)")
     let result = try project.shell(
-      "sed -i 's/yaml\\$/yaml/' .sops.yaml; git add -f secrets; helix-infra secrets check")
+      "sed -i 's/yaml\\$/yaml/' .sops.yaml; git add -f \(directory); helix-infra secrets check")
     #expect(result.status == status && !result.all.contains("secrets encrypt"), "\(result.all)")
   }
 }
