@@ -60,34 +60,46 @@ struct HistoryCommand: AsyncParsableCommand {
         : "No runs in this directory. To list the runs of all operators, add --cluster.\n")
   }
 
+  private var selection: RunSelection {
+    RunSelection(inventory.selection.source, isExplicit: inventory.path != nil)
+  }
+
   private func localRuns(_ console: Console) -> [HistoryText] {
     let running = RunHistory.activeRuns()
-    let selection = RunSelection(inventory.selection.source, isExplicit: inventory.path != nil)
+    let selection: RunSelection = self.selection
     return RunHistory.list().compactMap { entry in
-      do throws(Diagnostic) {
-        let record = try RunHistory.read(entry.path)
-        console.report([record.damage].compactMap(\.self))
-        let run = RunExcerpt(started: entry.started, events: record.lines.map(\.event))
-        return selection.includes(run)
-          ? HistoryText(run: run, isRunning: running.contains(entry)) : nil
-      } catch {
-        console.report([error.asWarning])
-        return nil
-      }
+      guard let (run, damage) = read(entry, on: console) else { return nil }
+      console.report([damage].compactMap(\.self))
+      return selection.includes(run)
+        ? HistoryText(run: run, isRunning: running.contains(entry)) : nil
     }
   }
 
-  /// Returns the newest local run of the selected cluster.
-  private func lastRun() throws -> RunHistory.Entry {
+  /// Returns a run, or nil with a warning if its record is unreadable.
+  private func read(_ entry: RunHistory.Entry, on console: Console) -> (RunExcerpt, Diagnostic?)? {
+    do throws(Diagnostic) {
+      let record = try RunHistory.read(entry.path)
+      return (RunExcerpt(started: entry.started, events: record.lines.map(\.event)), record.damage)
+    } catch {
+      console.report([error.asWarning])
+      return nil
+    }
+  }
+
+  /// Returns the newest local run of the selected cluster, which is the last row of the list.
+  private func lastRun(_ console: Console) throws -> RunHistory.Entry {
     let newest = try RunHistory.find(RunHistory.last)
-    let selection = RunSelection(inventory.selection.source, isExplicit: inventory.path != nil)
-    guard let entry = try RunHistory.list().last(where: { selection.includes(try $0.excerpt()) })
-    else {
+    let selection: RunSelection = self.selection
+    let entry: RunHistory.Entry? = RunHistory.list().last { entry in
+      read(entry, on: console).map { selection.includes($0.0) } == true
+    }
+    guard let entry else {
       throw Diagnostic(
         "this directory has no runs of the selected cluster",
-        reason: "the run \(newest.started) belongs to another cluster",
+        reason: "the run \(newest.started) belongs to another cluster, or its record is unreadable",
         remedy:
-          "select that one with --inventory, or list the runs of all operators: \(.clusterHistory)")
+          "select another cluster with --inventory, or list the runs of all operators: \(.clusterHistory)"
+      )
     }
     return entry
   }
@@ -125,7 +137,7 @@ struct HistoryCommand: AsyncParsableCommand {
   }
 
   private func show(_ record: String, on console: Console) throws {
-    let entry = try record == RunHistory.last ? lastRun() : RunHistory.find(record)
+    let entry = try record == RunHistory.last ? lastRun(console) : RunHistory.find(record)
     // Check whether the run is active before reading its record. In the opposite order, a run that has just finished
     // could appear aborted.
     let isRunning = RunHistory.activeRuns().contains(entry)

@@ -14,10 +14,6 @@ package enum RunHistory {
 
     /// The file name without its extension.
     fileprivate var name: String { "\(started)-\(pid)" }
-
-    package func excerpt() throws(Diagnostic) -> RunExcerpt {
-      RunExcerpt(started: started, events: try RunHistory.read(path).lines.map(\.event))
-    }
   }
 
   /// The parsed contents of a run record.

@@ -34,6 +34,17 @@ struct HistoryTests {
     #expect(try output(helixInfra, "history").contains(/221 s .*\n.* 1000000000 s\b/))
   }
 
+  @Test(
+    "history last warns about an unreadable record, and shows the run before it",
+    arguments: ["\0\0\0\n", "{\"version\":99}\n"])
+  func skipsUnreadableRecord(unreadable: String) throws {
+    try storeRunRecord(record)
+    try storeRunRecord(unreadable, second: 1)
+    let ran = try run(helixInfra, ["history", "last"], in: URL(filePath: folder.path))
+    #expect(ran.status == 0 && ran.output.contains("20261121T054500Z"), "\(ran.all)")
+    #expect(ran.errors.contains("warning") && ran.errors.contains("20261121T054501Z-1.jsonl"))
+  }
+
   @Test("prints one row for each run, within the width of a narrow terminal")
   func narrowTerminal() throws {
     try storeRunRecord(record)
