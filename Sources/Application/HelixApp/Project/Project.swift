@@ -30,11 +30,12 @@ package struct Project {
   /// The vault that decrypted the files; nil if the project was loaded through a custom reader.
   private(set) var vault: AnsibleVault?
 
-  /// A digest of all source files, playbook names and extra variables.
+  /// A digest of all source files, playbook names, extra variables and lost nodes.
   var digest: String {
     let files = sources.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    let lost: [String] = (request.lost ?? []).map { "lost \($0)" }
     return shortDigest(
-      (files + request.playbooks + extraVariables.publicArguments).joined(separator: "\n"))
+      (files + request.playbooks + extraVariables.publicArguments + lost).joined(separator: "\n"))
   }
 
   /// Reads an inventory without playbooks.

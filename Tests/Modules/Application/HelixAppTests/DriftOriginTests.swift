@@ -1,9 +1,11 @@
 @testable import HelixApp
+@testable import HelixCLI
 import HelixK3s
 import HelixModel
 import HelixPlan
 @testable import HelixRun
 @testable import ResourceTestSupport
+import TestSupport
 import Testing
 
 @Suite("the origin of drift")
@@ -58,6 +60,17 @@ struct DriftOriginTests {
   }
 
   // MARK: - Records
+
+  @Test("a run with --lost is not recorded as the state that the files alone declare")
+  func lostNodes() throws {
+    let digests = try [nil, ["master-3"]].map { lost in
+      let request = PlanRequest(
+        inventory: "\(repository.path)/inventory",
+        playbooks: ["\(repository.path)/playbooks/k3s.yaml"], lost: lost)
+      return try Project.load(request, catalogue: .all, vault: .configured()).digest
+    }
+    #expect(digests[0] != digests[1])
+  }
 
   /// Returns the applied state for a host whose state file contains `records`.
   private func appliedState(_ records: Records) -> AppliedState {
