@@ -197,7 +197,9 @@ extension SavedPlan {
     let steps = plan.graph.steps.filter { step in
       current[step.id].map { !step.matches($0, among: saved) } ?? true
     }
-    let isQuorumDifferent: Bool = plan.quorum != now.quorum
+    // The timeout is not compared, because it only limits how long a step waits for quorum.
+    let isQuorumDifferent: Bool =
+      plan.quorum?.servers != now.quorum?.servers || plan.quorum?.script != now.quorum?.script
     let voters = plan.graph.steps.filter { isQuorumDifferent && $0.quorumCost != nil }
     return (changes.map(\.address) + (steps + voters).map(\.id.address)).uniqued()
   }
