@@ -33,7 +33,7 @@ extension EndToEndTests {
       """
 
     init() throws {
-      site = try FailoverLab()
+      site = try FailoverLab { try WorkingCopy($0, ExampleOptions(linode: true)) }
       let home = site.workingCopy
       try site.lab.install(home.hosts + ["master-4"])
       try home.apply()

@@ -12,7 +12,7 @@ extension EndToEndTests {
     private var lab: Lab { site.lab }
     private var workingCopy: WorkingCopy { site.workingCopy }
 
-    init() throws { site = try FailoverLab() }
+    init() throws { site = try FailoverLab { try WorkingCopy($0, ExampleOptions(linode: true)) } }
 
     private func declareTarget() throws {
       // Record the replica counts during the health check, because the drill cluster is deleted afterwards.

@@ -101,6 +101,8 @@ extension EndToEndTests {
     @Test(
       "plan detects changed k3s proxy settings, and status works while the host's proxy is down")
     func proxyOnRunningCluster() throws {
+      // The profile removes curl, which the health check of a virtual IP needs.
+      try workingCopy.setEndpoint(.loadBalancer)
       try workingCopy.reuseOrCreateCluster()
       lab.reusableCluster = ""
       try writeTasks(
@@ -150,6 +152,10 @@ extension EndToEndTests {
         mkdir -p /boot/firmware
         echo rootwait >/boot/firmware/cmdline.txt
         """)
+      // The example's playbook would enable the cgroup itself.
+      try workingCopy.write(
+        "- { hosts: k3s_cluster, become: true, gather_facts: false, roles: [helix.infra.k3s] }\n",
+        to: Self.k3sPlaybook)
       try writeTasks(
         "{ copy: { dest: /boot/firmware/cmdline.txt, content: rootwait cgroup_enable=memory } }",
         before: "k3s.yaml")

@@ -15,7 +15,8 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      // The virtual IP would install curl on the server that is meant to have only wget.
+      workingCopy = try WorkingCopy(lab, ExampleOptions(endpoint: .loadBalancer))
     }
 
     @Test(

@@ -58,7 +58,8 @@ extension EndToEndTests {
       #expect(try workingCopy.kubectl(database) == pod)
       #expect(try workingCopy.kubectl("get node master-3 -o wide").contains(" 10.77.0.113 "))
       try shell("master-3", "ls /var/lib/rancher/k3s/server/db/etcd-before-rejoin-*/member/wal")
-      let holders = try workingCopy.runOnAllHosts("ip -o address show to 10.77.0.100")
+      let holders = try workingCopy.runOnAllHosts(
+        "ip -o address show to \(ExampleOptions.virtualIP)")
       #expect(holders.values.count { !$0.isEmpty } == 1, "\(holders)")
     }
 

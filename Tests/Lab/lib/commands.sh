@@ -116,6 +116,7 @@ lab_load() {
 
 load_node() {
   cut_power "$1"
+  reset_addresses "$1"
   remove_root "$1"
   [[ -d $DISKS/$1 ]] || return 0
   ensure_root "$1" "$DISKS/$1"
