@@ -302,16 +302,16 @@ extension ClusterState {
           at: server.place)))
   }
 
-  /// The name of an unreachable etcd member that is missing from the inventory.
-  ///
-  /// An apply cannot restore such a member.
-  private var undeclaredUnreachableServer: String? {
+  /// The etcd members that are missing from the inventory and are not marked as lost, by node name.
+  package var undeclaredServers: [String: LiveNode] {
     let known = cluster.lostNodes.names.union(cluster.members.map(\.nodeName)).union(
       misnamedNodes.keys)
-    return nodes.filter {
-      !known.contains($0.key) && $0.value.isVoter != nil && !$0.value.isReporting
-    }
-    .keys.min()
+    return nodes.filter { !known.contains($0.key) && $0.value.isVoter != nil }
+  }
+
+  /// The name of an unreachable etcd member that an apply cannot restore.
+  private var undeclaredUnreachableServer: String? {
+    undeclaredServers.filter { !$0.value.isReporting }.keys.min()
   }
 
   // Source: mayAddMember in https://github.com/etcd-io/etcd/blob/v3.5.12/server/etcdserver/server.go

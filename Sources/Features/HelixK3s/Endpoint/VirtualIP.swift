@@ -29,7 +29,9 @@ struct VirtualIP: Resource {
   private var fact: Fact<VirtualIPState> { VirtualIPState.fact(ipAddress) }
 
   /// The state of every server, needed to find the holder of the virtual IP and the peer addresses.
-  var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
+  var requiredFacts: [FactQuery] {
+    cluster.servers.map { FactQuery(fact, on: $0.host) } + cluster.facts.clusterState
+  }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     var serverStates: [HostName: VirtualIPState] = [:]
@@ -51,10 +53,11 @@ struct VirtualIP: Resource {
       return .unchanged(
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
-    let text = keepalivedConfig(state, serverStates)
+    let peers: [String] = try peerAddresses(state, serverStates, &facts)
+    let text = keepalivedConfig(state, peers: peers, routerID: routerID(serverStates))
     let unit = facts.observation.value(of: K3sHostState.fact, on: member.host)?.unit(.server)
     let check = addingFlannelCheck(
-      to: healthCheckScript(serverStates), state, service: unit?.name ?? K3sNodeRole.server.service)
+      to: healthCheckScript(peers: peers), state, service: unit?.name ?? K3sNodeRole.server.service)
     guard state.config != text || state.healthCheckScript != check || !state.isActive else {
       let activeHolders = serverStates.filter(\.value.hasVirtualIP).keys.sorted()
       return .unchanged(
@@ -75,10 +78,13 @@ struct VirtualIP: Resource {
         },
       reason: changeReason(state, config: text),
       steps: [step(config: text, check: check, waitsForAddress: state.usesMulticast)])
-    // Active peers must list a new server before it sends VRRP advertisements.
-    change.dependencies = Dependency.on(
-      state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address),
-      .succeededIfChanged)
+    // Active peers must list a new server before it sends VRRP advertisements, and a lost one until it is removed.
+    let activePeers: [ResourceAddress] =
+      state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address)
+    let removals: [ResourceAddress] = cluster.lostNodes.servers.map {
+      ResourceAddress(host: HostName(cluster.nodeName(of: $0)), kind: K3sResourceType.removal)
+    }
+    change.dependencies = Dependency.on(activePeers + removals, .succeededIfChanged)
     if state.usesMulticast { change.warnings.append(unicastSwitchWarning) }
     return .change(change)
   }
@@ -203,10 +209,18 @@ extension VirtualIP {
   }
 
   /// Returns the addresses of the other servers in the network of the virtual IP.
-  private func peerAddresses(_ serverStates: [HostName: VirtualIPState]) -> [String] {
-    cluster.servers.filter { $0.host != member.host }.map {
+  ///
+  /// A server that left only the inventory stays listed, because it would claim the address without advertisements.
+  private func peerAddresses(
+    _ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState], _ facts: inout FactReader
+  ) throws(Diagnostic) -> [String] {
+    let declared: [String] = cluster.servers.filter { $0.host != member.host }.map {
       serverStates[$0.host]?.sourceAddress ?? $0.address
     }
+    let others: [String] = state.peers.filter { !declared.contains($0) && $0 != ipAddress }
+    guard !others.isEmpty else { return declared }
+    let undeclared = try ClusterState.read(cluster, &facts).undeclaredServers.values
+    return declared + others.filter { peer in undeclared.contains { $0.addresses.contains(peer) } }
   }
 
   /// Returns keepalived.conf.
@@ -214,14 +228,11 @@ extension VirtualIP {
   /// The health check takes up to five seconds, and keepalived counts a timeout as a failure. keepalived starts no new
   /// check while the previous check is running. A reload preserves the check's state if the script keeps its name
   /// (keepalived vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
-  private func keepalivedConfig(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
-    -> String
-  {
+  private func keepalivedConfig(_ state: VirtualIPState, peers: [String], routerID: Int) -> String {
     // Without a peer, keepalived uses multicast, and competes with any router of the same ID (keepalived vrrp.c,
     // `vrrp_complete_instance` and `vrrp_check_packet`). A single server therefore advertises to the virtual IP,
     // on which keepalived 2.1 and later does not listen (`open_vrrp_read_socket`).
-    let recipients: [String] = cluster.servers.count > 1 ? peerAddresses(serverStates) : [ipAddress]
-    let peers = recipients.map { "    \($0)\n" }.joined()
+    let recipients: String = (peers.isEmpty ? [ipAddress] : peers).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
       \(Self.configHeader): the servers of \(cluster.name) hold \(ipAddress) together.
@@ -240,12 +251,12 @@ extension VirtualIP {
         state BACKUP
         nopreempt
         interface \(state.interface)
-        virtual_router_id \(routerID(serverStates))
+        virtual_router_id \(routerID)
         priority \(200 - rank)
         advert_int 1
         unicast_src_ip \(state.sourceAddress)
         unicast_peer {
-      \(peers)  }
+      \(recipients)  }
         virtual_ipaddress {
           \(ipAddress) dev \(state.interface)
         }
@@ -257,11 +268,11 @@ extension VirtualIP {
       """
   }
 
-  private func healthCheckScript(_ serverStates: [HostName: VirtualIPState]) -> String {
+  private func healthCheckScript(peers: [String]) -> String {
     renderScript(
       .vipCheck,
       ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
-      arguments: peerAddresses(serverStates).map(cluster.hostAndPort)) + "\n"
+      arguments: peers.map(cluster.hostAndPort)) + "\n"
   }
 
   /// Returns the health check preceded by Scripts/vip-flannel-check.sh, or unchanged without flannel.

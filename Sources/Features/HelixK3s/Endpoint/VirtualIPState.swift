@@ -29,6 +29,12 @@ struct VirtualIPState: Sendable, Hashable {
   var cannotInstallPackages = false
   var missingPackages: [String] = []
 
+  /// The addresses to which keepalived sends its advertisements.
+  var peers: [String] {
+    config.firstMatch(of: /unicast_peer \{([^}]*)\}/)?.1.split(whereSeparator: \.isWhitespace)
+      .map(String.init) ?? []
+  }
+
   /// Whether keepalived runs with an empty peer list, which makes it use multicast.
   var usesMulticast: Bool { isActive && config.contains(/unicast_peer \{\s*\}/) }
 

@@ -113,6 +113,58 @@ struct VirtualIPTests {
     #expect(try plan(answers).refusals.isEmpty)
   }
 
+  @Test(
+    "a server that left the inventory stays a peer until it has left the cluster",
+    arguments: [("ready voter ip=192.0.2.77", true), ("gone", false)])
+  func undeclaredPeer(node: String, isKept: Bool) throws {
+    let answers = try runningServerOutputs { config, _ in
+      config.replace("unicast_peer {\n", with: "unicast_peer {\n    192.0.2.77\n")
+    }
+    let plan = try plan(answers, profile: "server", setting: "node master-4 \(node)")
+    #expect(
+      try keepalivedConfigs(plan).values.map { $0.contains(" 192.0.2.77\n") } == [
+        isKept, isKept, isKept,
+      ])
+  }
+
+  @Test("a lost server leaves the peer lists only after its removal has succeeded")
+  func lostPeer() throws {
+    var cluster = try K3sCaseCluster(
+      """
+      server master-1 server
+      server master-2 server
+      server master-3 silent as=third
+      host-config master-3 node-name third
+      node third voter
+      lost third
+      """)
+    (cluster.endpoint, cluster.usesVirtualIP) = (Self.address, true)
+    let observation = try cluster.observation { _, _ in nil }
+    let removal = try #require(
+      try planCluster(cluster, observation).changes.first { $0.action == .delete })
+    let k3s = try K3sCluster(
+      #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    #expect(try change(on: k3s).dependencies.targets(.succeededIfChanged) == [removal.address])
+  }
+
+  /// Returns the change of the first server, if no server runs keepalived.
+  private func change(on cluster: K3sCluster, network: String = "192.0.2.") throws -> ResourceChange
+  {
+    let resource = try #require(cluster.virtualIPResources.first)
+    var observation = Observation()
+    for (index, query) in resource.requiredFacts.prefix(cluster.servers.count).enumerated() {
+      let output = "source \(network)\(index + 1)\ninterface eth0\nwhole\n"
+      observation.hosts[query.host] = .answered([
+        query.request.id: FactAnswer(status: 0, output: output)
+      ])
+    }
+    var facts = FactReader(observation: observation, fingerprints: PlainFingerprints())
+    guard case .change(let change) = try resource.compare(&facts) else {
+      throw Diagnostic("no change")
+    }
+    return change
+  }
+
   @Test("keeps the router ID of a renamed cluster, and gives it to a new server")
   func keepsRouterID() throws {
     var answers = try runningServerOutputs { config, _ in
@@ -294,21 +346,7 @@ struct VirtualIPTests {
     cluster.usesVirtualIP = true
     let k3s = try K3sCluster(
       #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
-    let resource = VirtualIP(
-      cluster: k3s, member: k3s.servers[0], ipAddress: "2001:db8::100",
-      location: cluster.placeholderLocation)
-    var observation = Observation()
-    for (index, query) in resource.requiredFacts.enumerated() {
-      let output = "source 2001:db8::\(index + 1)\ninterface eth0\nwhole\n"
-      observation.hosts[query.host] = .answered([
-        query.request.id: FactAnswer(status: 0, output: output)
-      ])
-    }
-    var facts = FactReader(observation: observation, fingerprints: PlainFingerprints())
-    guard case .change(let change) = try resource.compare(&facts) else {
-      throw Diagnostic("no change")
-    }
-    let diff = try #require(change.fields.last?.diff)
+    let diff = try #require(try change(on: k3s, network: "2001:db8::").fields.last?.diff)
     #expect(diff.contains("/srv/k3s/server/tls") && diff.contains("[2001:db8::2]:6443"), "\(diff)")
   }
 
