@@ -81,8 +81,8 @@ struct VirtualIP: Resource {
     // Active peers must list a new server before it sends VRRP advertisements, and a lost one until it is removed.
     let activePeers: [ResourceAddress] =
       state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address)
-    let removals: [ResourceAddress] = cluster.lostNodes.servers.map {
-      ResourceAddress(host: HostName(cluster.nodeName(of: $0)), kind: K3sResourceType.removal)
+    let removals: [ResourceAddress] = cluster.lostNodes.names.sorted().map {
+      ResourceAddress(host: HostName($0), kind: K3sResourceType.removal)
     }
     change.dependencies = Dependency.on(activePeers + removals, .succeededIfChanged)
     if state.usesMulticast { change.warnings.append(unicastSwitchWarning) }
@@ -217,10 +217,15 @@ extension VirtualIP {
     let declared: [String] = cluster.servers.filter { $0.host != member.host }.map {
       serverStates[$0.host]?.sourceAddress ?? $0.address
     }
-    let others: [String] = state.peers.filter { !declared.contains($0) && $0 != ipAddress }
+    let others: [String] = cluster.servers.flatMap { serverStates[$0.host]?.peers ?? [] }.uniqued()
+      .filter { !declared.contains($0) && $0 != state.sourceAddress && $0 != ipAddress }
     guard !others.isEmpty else { return declared }
-    let undeclared = try ClusterState.read(cluster, &facts).undeclaredServers.values
-    return declared + others.filter { peer in undeclared.contains { $0.addresses.contains(peer) } }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    // A stopped cluster lists no nodes. If a declared address is new too, the others are former addresses.
+    let hasUndeclaredServer: Bool =
+      clusterState.runningServers.isEmpty
+      ? Set(declared).isSubset(of: state.peers) : !clusterState.undeclaredServers.isEmpty
+    return hasUndeclaredServer ? declared + others : declared
   }
 
   /// Returns keepalived.conf.

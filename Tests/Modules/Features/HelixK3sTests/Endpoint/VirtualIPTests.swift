@@ -115,26 +115,28 @@ struct VirtualIPTests {
 
   @Test(
     "a server that left the inventory stays a peer until it has left the cluster",
-    arguments: [("ready voter ip=192.0.2.77", true), ("gone", false)])
-  func undeclaredPeer(node: String, isKept: Bool) throws {
-    let answers = try runningServerOutputs { config, _ in
+    arguments: [
+      ("server", "ready voter", true), ("server", "gone", false), ("stopped-server", "gone", true),
+    ])
+  func undeclaredPeer(profile: String, node: String, isKept: Bool) throws {
+    var answers = try runningServerOutputs { config, _ in
       config.replace("unicast_peer {\n", with: "unicast_peer {\n    192.0.2.77\n")
     }
-    let plan = try plan(answers, profile: "server", setting: "node master-4 \(node)")
-    #expect(
-      try keepalivedConfigs(plan).values.map { $0.contains(" 192.0.2.77\n") } == [
-        isKept, isKept, isKept,
-      ])
+    if profile == "server" { answers["master-2"] = nil }
+    let plan = try plan(answers, profile: profile, setting: "node master-4 \(node)")
+    let lists = try keepalivedConfigs(plan).values.map { $0.contains(" 192.0.2.77\n") }
+    #expect(lists == [isKept, isKept, isKept])
   }
 
-  @Test("a lost server leaves the peer lists only after its removal has succeeded")
-  func lostPeer() throws {
+  @Test(
+    "a lost server leaves the peer lists only after its removal has succeeded",
+    arguments: ["server master-3 silent as=third\nhost-config master-3 node-name third", ""])
+  func lostPeer(declaration: String) throws {
     var cluster = try K3sCaseCluster(
       """
       server master-1 server
       server master-2 server
-      server master-3 silent as=third
-      host-config master-3 node-name third
+      \(declaration)
       node third voter
       lost third
       """)
