@@ -164,17 +164,17 @@ extension SOPSText {
     }.map(\.valueLocation)
   }
 
-  /// Returns the first value that may be a secret, if the file has no encrypted value.
+  /// Returns the values that may be secrets, if the file has no encrypted value.
   ///
   /// Unless every value counts, manifests count only with the data of a Secret, and SOPS's configuration does not count.
-  package func firstValueIfNoneIsEncrypted(countingEveryValue: Bool) -> ValueLocation? {
-    guard !items.contains(where: \.isEncrypted) else { return nil }
-    guard !countingEveryValue else { return items.first(where: \.isUnencrypted)?.valueLocation }
+  package func valuesIfNoneIsEncrypted(countingEveryValue: Bool) -> [ValueLocation] {
+    guard !items.contains(where: \.isEncrypted) else { return [] }
+    guard !countingEveryValue else { return items.filter(\.isUnencrypted).map(\.valueLocation) }
     let objects = KubernetesSecretDetector(items)
     let configurationKeys: [String?] = ["destination_rules", "stores"]
     let configurations: Set<Int> = Set(
       items.filter { $0.keys.first == "creation_rules" }.map(\.document))
-    let variable: SOPSItem? = items.first { item in
+    let variables: [SOPSItem] = items.filter { item in
       guard item.isUnencrypted, !configurations.contains(item.document) else { return false }
       // A kustomization needs neither `apiVersion` nor `kind`.
       if file.baseName.hasPrefix("kustomization.")
@@ -184,7 +184,7 @@ extension SOPSText {
       }
       return !objects.isInManifest(item) && !configurationKeys.contains(item.keys.first)
     }
-    return variable?.valueLocation ?? plaintextSecretValues.first
+    return variables.map(\.valueLocation) + plaintextSecretValues
   }
 }
 

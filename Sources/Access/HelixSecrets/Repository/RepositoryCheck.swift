@@ -24,7 +24,7 @@ package enum RepositoryCheck {
     switch file.content {
     case .identities(let lines): lines.map { exposedIdentityError(file.path, $0) }
     case .secret: [exposedSecretError(file.path)]
-    case .template(let place): [templateValueError(file.path, place)]
+    case .template(let places): places.map { templateValueError(file.path, $0) }
     case .secretManifest(let place): [plaintextManifestError(file, place)]
     case .fingerprintKey: [exposedFingerprintKeyError(file.path)]
     case .clusterFile(let type): [exposedClusterFileError(file.path, type)]

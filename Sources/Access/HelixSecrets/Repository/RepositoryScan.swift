@@ -26,8 +26,8 @@ package struct RepositoryScan: Sendable {
     case broken(SOPSProblem)
     /// A file containing plaintext values that should be encrypted under its creation rule.
     case plain([ValueLocation])
-    /// A sample or a template with a value that is not a placeholder; encrypting the file would make it useless.
-    case template(ValueLocation)
+    /// A sample or a template with values that are not placeholders; encrypting the file would make it useless.
+    case template([ValueLocation])
     /// A file that is meant to be encrypted, but has no encrypted value.
     ///
     /// The location is that of its first value. The document is nil if the file has no SOPS metadata.
@@ -180,9 +180,11 @@ private struct FileScanner: Sendable {
       isSOPSDotenv(bytes, path) ? .dotenv : SOPSFormat(path: original ?? path)
     let secret: RepositoryScan.Content? =
       unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
-    let selection: SelectionRule? = requiresEncryption(path, by: rule) ? rule?.selectionRule : nil
     let isDeclared: Bool =
       isDeclaredAsEncrypted(path, format) && !bytes.starts(with: "$ANSIBLE_VAULT;".utf8)
+    let rule: CreationRule? =
+      rule ?? (isDeclared ? original.flatMap { decision(for: $0)?.rule } : nil)
+    let selection: SelectionRule? = requiresEncryption(path, by: rule) ? rule?.selectionRule : nil
     guard selection != nil || isDeclared else { return secret }
     do throws(Diagnostic) {
       var text = try parse(bytes, as: format, path)
@@ -193,12 +195,12 @@ private struct FileScanner: Sendable {
           return Placeholders.isVariable($0) || original != nil && Placeholders.isRequest($0)
         }
       }
-      let places: [ValueLocation] = selection.map(text.valuesToEncrypt) ?? []
-      if let place = places.first {
-        return isTemplate ? .template(place) : .plain(places)
-      }
-      if isDeclared, case .nothingEncrypted(let place, _) = nothingEncrypted(in: text, nil) {
-        return isTemplate ? .template(place) : .nothingEncrypted(place, nil)
+      let places: [ValueLocation] =
+        selection.map(text.valuesToEncrypt)
+        ?? (original == nil ? [] : text.valuesIfNoneIsEncrypted(countingEveryValue: false))
+      if !places.isEmpty { return isTemplate ? .template(places) : .plain(places) }
+      if isDeclared, original == nil, let content = nothingEncrypted(in: text, nil) {
+        return content
       }
       // A binary file has no key names for the rule to match, but the whole file may still be a plaintext secret.
       return format == .binary || selection == nil ? secret : nil
@@ -250,7 +252,7 @@ private struct FileScanner: Sendable {
   private func nothingEncrypted(in text: SOPSText, _ document: EncryptedDocument?)
     -> RepositoryScan.Content?
   {
-    text.firstValueIfNoneIsEncrypted(countingEveryValue: isSecretFile(text.file)).map {
+    text.valuesIfNoneIsEncrypted(countingEveryValue: isSecretFile(text.file)).first.map {
       .nothingEncrypted($0, document)
     }
   }

@@ -280,6 +280,25 @@ struct SecretLeakTests {
     try project.scratch.write("password: \(value)\n", to: "project/\(directory)/\(name)")
     let result = try project.shell(
       "sed -i 's/yaml\\$/yaml/' .sops.yaml; git add -f \(directory); helix-infra secrets check")
-    #expect(result.status == status && !result.all.contains("secrets encrypt"), "\(result.all)")
+    // Without a rule, only its name marks a file as a sample.
+    let isTemplate = directory == "secrets" || name != "a.sops.yaml"
+    #expect(result.status == status, "\(result.all)")
+    #expect(!isTemplate || !result.all.contains("secrets encrypt"), "\(result.all)")
+  }
+
+  @Test(
+    "a sample follows the rule of its original, and each value that is no placeholder is reported")
+  func sampleOfRule() throws {
+    try project.scratch.write(
+      "user: app\nkey_a: R3al\nkey_b: changeme\nkey_c: hunter2\n",
+      to: "project/vars/a.sops.yaml.example")
+    let result = try project.shell(
+      """
+      key=$(grep -om1 'age1.*' .sops.yaml); rm -r secrets inventory playbooks
+      printf 'creation_rules: [{ path_regex: yaml$, encrypted_regex: ^key_, age: %s }]\\n' $key >.sops.yaml
+      helix-infra secrets check
+      """)
+    let lines = result.all.matches(of: /a\.sops\.yaml\.example:(\d):\d+: error/).map(\.1)
+    #expect(result.status == 1 && lines == ["2", "4"], "\(result.all)")
   }
 }
