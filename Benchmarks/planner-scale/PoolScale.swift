@@ -42,6 +42,10 @@ enum PoolScale {
     var observation = recorded
     for (host, answers) in recorded.hosts {
       guard case .answered(var answers) = answers else { continue }
+      // The recording is older than these facts. They describe a server without the autoscaler.
+      answers[FactID("autoscaler")] = FactAnswer(
+        status: 0, output: "machine x86_64\nglibc 2.41\nend\n")
+      answers[FactID("linode-pool-record")] = FactAnswer(status: 0, output: #"record {"items":[]}"#)
       let nodes = /[^\n]*burst-1[^\n]*/
       let machine = /{[^{}]*"burst-1"[^{}]*}/
       for (id, pattern, separator) in [
