@@ -41,8 +41,8 @@ def unpack(layout):
         # A copy, because the kill script finds shims by this path.
         shutil.copy(f"{runtime_folder()}/containerd-shim-runc-v2", partial)
         os.symlink(f"{runtime_folder()}/runc", f"{partial}/runc")
-        # helix-infra searches this program for the names of flags.
-        os.symlink(f"{KUBERNETES}/flags.txt", f"{partial}/k3s")
+        # helix-infra searches this program for the names of flags, and finds it by its resolved path.
+        shutil.copy(f"{KUBERNETES}/flags.txt", f"{partial}/k3s")
         os.rename(folder + "-tmp", folder)
     current = os.path.join(layout.data, "data", "current")
     if os.path.lexists(current):
