@@ -221,6 +221,7 @@ extension VirtualIP {
       .filter { !declared.contains($0) && $0 != state.sourceAddress && $0 != ipAddress }
     guard !others.isEmpty else { return declared }
     let clusterState = try ClusterState.read(cluster, &facts)
+    guard !clusterState.isNew else { return declared }
     // A stopped cluster lists no nodes. If a declared address is new too, the others are former addresses.
     let hasUndeclaredServer: Bool =
       clusterState.runningServers.isEmpty
