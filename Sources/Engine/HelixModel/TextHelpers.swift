@@ -24,6 +24,18 @@ package func percentEncodedBytes(of text: String, keeping extra: String = "") ->
   }
 }
 
+/// Reverses percent-encoding; returns nil if a `%` is not followed by two hexadecimal digits.
+package func percentDecoded(_ text: String) -> String? {
+  let parts = text.utf8.split(separator: UInt8(ascii: "%"), omittingEmptySubsequences: false)
+  var bytes: [UInt8] = Array(parts[0])
+  for part in parts.dropFirst() {
+    let digits: [Int] = part.prefix(2).compactMap { Unicode.Scalar($0).hexDigitValue }
+    guard digits.count == 2 else { return nil }
+    bytes += [UInt8(digits[0] << 4 | digits[1])] + part.dropFirst(2)
+  }
+  return String(decoding: bytes, as: UTF8.self)
+}
+
 /// Splits a line into words at spaces and tabs.
 package func words(of text: some StringProtocol) -> [String] {
   text.split(whereSeparator: { $0 == " " || $0 == "\t" }).map { String($0) }

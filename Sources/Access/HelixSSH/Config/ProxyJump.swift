@@ -32,8 +32,8 @@ struct ProxyJump: Hashable, Sendable {
         var name = rest[..<at]
         if isURI { name = name.prefix { $0 != ";" } }
         guard !name.isEmpty else { return nil }
-        user = isURI ? Self.percentDecoded(name) : String(name)
-        guard user != nil else { return nil }
+        user = isURI ? percentDecoded(String(name).replacing("+", with: " ")) : String(name)
+        guard user?.utf8.contains(0) == false else { return nil }
         rest = rest[rest.index(after: at)...]
       }
       if isURI, rest.hasSuffix("/") { rest = rest.dropLast() }
@@ -53,25 +53,6 @@ struct ProxyJump: Hashable, Sendable {
       guard !number.isEmpty else { return }
       guard let port = SSHConfigValue.port(String(number)) else { return nil }
       self.port = port
-    }
-
-    /// Percent-decodes the user name of a URI.
-    private static func percentDecoded(_ name: Substring) -> String? {
-      var bytes: [UInt8] = []
-      var rest = name.utf8[...]
-      while let byte = rest.popFirst() {
-        guard byte == UInt8(ascii: "%") else {
-          bytes.append(byte == UInt8(ascii: "+") ? 32 : byte)
-          continue
-        }
-        let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-        guard digits.utf8.count == 2, let value = UInt8(digits, radix: 16), value != 0 else {
-          return nil
-        }
-        bytes.append(value)
-        rest = rest.dropFirst(2)
-      }
-      return String(decoding: bytes, as: UTF8.self)
     }
   }
 }

@@ -27,7 +27,7 @@ package struct LiteralCredentials: Sendable {
     if let decoded = SecretName.Coding.decodedFromBase64.applied(to: secret) {
       parts += decoded.split(separator: ":", maxSplits: 1).suffix(1).map { String($0) }
     }
-    for part in (parts + parts.map(Self.percentDecoded)).uniqued() {
+    for part in (parts + parts.compactMap(percentDecoded)).uniqued() {
       values.append(SecretValue(part))
     }
   }
@@ -101,16 +101,5 @@ package struct LiteralCredentials: Sendable {
     } else {
       add(SecretValue(value))
     }
-  }
-
-  private static func percentDecoded(_ text: String) -> String {
-    let parts = text.split(separator: "%", omittingEmptySubsequences: false)
-    var bytes = Array(parts[0].utf8)
-    for part in parts.dropFirst() {
-      guard part.count >= 2, let byte = UInt8(part.prefix(2), radix: 16) else { return text }
-      bytes.append(byte)
-      bytes += part.dropFirst(2).utf8
-    }
-    return String(decoding: bytes, as: UTF8.self)
   }
 }
