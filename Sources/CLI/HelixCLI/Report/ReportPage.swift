@@ -43,10 +43,7 @@ struct ReportPage {
 
   /// The Content Security Policy, which blocks all requests and allows only the page's own script.
   private static var contentSecurityPolicy: String {
-    let digits = sha256(of: Array(Script.reportJs.source.utf8)).map {
-      UInt8(String($0), radix: 16) ?? 0
-    }
-    let digest = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
+    let digest: [UInt8] = sha256Digest(of: Array(Script.reportJs.source.utf8))
     return
       "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-\(Base64.encode(digest))'"
   }
