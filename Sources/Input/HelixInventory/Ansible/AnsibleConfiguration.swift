@@ -7,7 +7,7 @@ package struct AnsibleConfiguration {
   /// The names of a setting, from ansible-core's lib/ansible/config/base.yml and plugins/connection/ssh.py.
   ///
   /// The SSH plugin's own timeout settings are omitted, because the default of `--timeout` overrides them.
-  private struct Setting {
+  struct Setting {
     /// The host variable that overrides the setting.
     ///
     /// If the variable has aliases, this is the alias that `ConnectionReader` checks last.
@@ -24,21 +24,21 @@ package struct AnsibleConfiguration {
     }
   }
 
-  private static let vaultIdentities = Setting(
+  static let vaultIdentities = Setting(
     "", "defaults", "vault_identity_list", "ANSIBLE_VAULT_IDENTITY_LIST")
-  private static let vaultPasswordFile = Setting(
+  static let vaultPasswordFile = Setting(
     "", "defaults", "vault_password_file", "ANSIBLE_VAULT_PASSWORD_FILE")
-  private static let vaultLabel = Setting(
+  static let vaultLabel = Setting(
     "", "defaults", "vault_identity", "ANSIBLE_VAULT_IDENTITY")
-  private static let vaultMatch = Setting(
+  static let vaultMatch = Setting(
     "", "defaults", "vault_id_match", "ANSIBLE_VAULT_ID_MATCH")
-  private static let askVaultPassword = Setting(
+  static let askVaultPassword = Setting(
     "", "defaults", "ask_vault_pass", "ANSIBLE_ASK_VAULT_PASS")
-  private static let hostList = Setting("", "defaults", "inventory", "ANSIBLE_INVENTORY")
-  private static let rolesPath = Setting("", "defaults", "roles_path", "ANSIBLE_ROLES_PATH")
+  static let hostList = Setting("", "defaults", "inventory", "ANSIBLE_INVENTORY")
+  static let rolesPath = Setting("", "defaults", "roles_path", "ANSIBLE_ROLES_PATH")
   private static let privateKeyFile = Setting(
     "ansible_private_key_file", "defaults", "private_key_file", "ANSIBLE_PRIVATE_KEY_FILE")
-  private static let connectionSettings = [
+  static let connectionSettings = [
     privateKeyFile,
     Setting("ansible_ssh_port", "defaults", "remote_port", "ANSIBLE_REMOTE_PORT"),
     Setting("ansible_ssh_user", "defaults", "remote_user", "ANSIBLE_REMOTE_USER"),
@@ -54,14 +54,6 @@ package struct AnsibleConfiguration {
     Setting("ansible_become_user", "privilege_escalation", "become_user", "ANSIBLE_BECOME_USER"),
     Setting("ansible_sudo_pass", "", "", "ANSIBLE_BECOME_PASS"),
   ]
-
-  /// The supported settings, listed both as `section.key` and by environment variable name.
-  static let supportedSettingNames =
-    ([
-      hostList, rolesPath, vaultIdentities, vaultPasswordFile, vaultLabel, vaultMatch,
-      askVaultPassword,
-    ]
-    + connectionSettings).flatMap { ["\($0.section).\($0.key)", $0.environment] }
 
   /// The inventory sources, as absolute paths or relative to the working directory; nil if none is set.
   private(set) var inventory: Located<[String]>?

@@ -63,8 +63,15 @@ struct AnsibleSettingsTests {
     "classifies every Ansible setting as supported, unsupported or irrelevant",
     .enabled(if: Oracle.mustRun, Oracle.skipReason))
   func classifiesEverySetting() throws {
+    typealias Configuration = AnsibleConfiguration
+    let supported =
+      Configuration.connectionSettings + [
+        Configuration.hostList, Configuration.rolesPath, Configuration.vaultIdentities,
+        Configuration.vaultPasswordFile, Configuration.vaultLabel, Configuration.vaultMatch,
+        Configuration.askVaultPassword,
+      ]
     let known = Set(
-      AnsibleConfiguration.supportedSettingNames
+      supported.flatMap { ["\($0.section).\($0.key)", $0.environment] }
         + UnsupportedSetting.all.flatMap { $0.keys + $0.environment })
     let list = FixtureFolder.root.appending(path: "oracle/irrelevant-settings.txt")
     let irrelevant = try String(contentsOf: list, encoding: .utf8).split(separator: "\n")
