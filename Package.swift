@@ -259,7 +259,7 @@ let package = Package(
     module("HelixRun", in: "Engine", ["HelixModel", "HelixPlan", "HelixSystem"], hasScripts: true),
     module("HelixPlan", in: "Engine", ["HelixModel"], hasScripts: true),
     module("HelixSystem", in: "Engine", ["CHelixSystem", "HelixModel", crypto], hasScripts: true),
-    module("HelixModel", in: "Engine"),
+    module("HelixModel", in: "Engine", [crypto]),
     .systemLibrary(name: "CHelixSystem", path: "Sources/Engine/CHelixSystem"),
     .systemLibrary(
       name: "CLibCrypto", path: "Sources/Engine/CLibCrypto", pkgConfig: "libcrypto",

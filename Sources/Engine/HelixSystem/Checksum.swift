@@ -2,12 +2,6 @@ import Crypto
 import Glibc
 import HelixModel
 
-/// Returns the SHA-256 of bytes, in lower-case hex.
-package func sha256(of bytes: [UInt8]) -> String { hexadecimal(sha256Digest(of: bytes)) }
-
-/// Returns the 32 bytes of the SHA-256.
-package func sha256Digest(of bytes: [UInt8]) -> [UInt8] { Array(SHA256.hash(data: bytes)) }
-
 extension LocalFile {
   /// Returns the SHA-256 of an open file, which is read in chunks.
   package static func sha256(of descriptor: Int32) throws(SystemError) -> String {

@@ -1,5 +1,6 @@
 private import CLibSSH2
 import Glibc
+import HelixModel
 import HelixSystem
 
 /// A registry of the local files being uploaded, so that each file is read once for all hosts.
@@ -174,7 +175,7 @@ extension SharedFile {
     for (number, sum) in sums.enumerated() {
       let start = number * Self.blockSize
       guard start + Self.blockSize <= size else { return number }
-      let own = await read(start..<start + Self.blockSize) { HelixSystem.sha256(of: $0) }
+      let own = await read(start..<start + Self.blockSize) { HelixModel.sha256(of: $0) }
       guard try own.get() == sum else { return number }
     }
     return sums.count

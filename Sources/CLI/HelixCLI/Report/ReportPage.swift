@@ -1,6 +1,5 @@
 import HelixModel
 import HelixSecrets
-import HelixSystem
 
 /// A self-contained HTML page.
 ///

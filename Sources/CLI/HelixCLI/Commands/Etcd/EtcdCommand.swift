@@ -1,5 +1,6 @@
 import ArgumentParser
 import HelixK3sOps
+import HelixModel
 import HelixSecrets
 import HelixSystem
 

@@ -1,3 +1,11 @@
+internal import Crypto
+
+/// Returns the SHA-256 of bytes, in lower-case hex.
+package func sha256(of bytes: [UInt8]) -> String { hexadecimal(sha256Digest(of: bytes)) }
+
+/// Returns the 32 bytes of the SHA-256.
+package func sha256Digest(of bytes: [UInt8]) -> [UInt8] { Array(SHA256.hash(data: bytes)) }
+
 /// Encodes bytes as lowercase hexadecimal.
 package func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
   let digits = Array("0123456789abcdef".utf8)
