@@ -169,6 +169,12 @@ extension SSHError {
         reason: "the login shell redirects standard output",
         remedy:
           "in the startup files of \(settings.user), redirect output only in interactive shells")
+    case .damagedOutput:
+      Message(
+        summary: "the output from the host is unreliable",
+        reason: "the login shell starts a background job that prints, or reads standard input",
+        remedy: "in the startup files of \(settings.user), such as .bashrc, do that only in"
+          + " interactive shells")
     case .escalation(let escalation, let problem):
       Message(problem.diagnostic(escalation, user: settings.user))
     case .missingExitStatus:

@@ -50,6 +50,8 @@ indirect enum SSHError: Error, Hashable, Sendable {
   case notStarted(status: Int, lines: [String])
   /// The command started, but its standard output did not arrive.
   case outputLost
+  /// The output of a script failed its verification.
+  case damagedOutput
   case escalation(PrivilegeEscalation, BecomeProblem)
   /// The channel closed, and it is unknown whether the command finished.
   case missingExitStatus

@@ -29,12 +29,20 @@ struct RemoteRequest: Sendable {
   /// The privilege escalation, or nil to run as the login user.
   var escalation: PrivilegeEscalation?
   var input = RemoteInput.nothing
-  /// Whether the command runs as a query: it is safe to retry, and may run in a shell that is shared with other queries.
-  var isQuery = false
+  var effect: CommandEffect = .change
   /// The overall timeout.
   var limit: Duration
   /// See `Command.onTimeout`.
   var onTimeout: (@Sendable (CommandOutput) -> Void)?
+
+  /// Whether the command is safe to retry, and may run in a shell that is shared with other queries.
+  var isQuery: Bool { effect != .change }
+
+  /// The script of a query that passes one to a shell on stdin.
+  var queryScript: [UInt8]? {
+    guard isQuery, command == "sh -s", case .bytes(let script) = input else { return nil }
+    return script
+  }
 }
 
 /// The standard input of a remote command.

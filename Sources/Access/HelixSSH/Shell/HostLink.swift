@@ -19,6 +19,8 @@ actor HostLink {
   private var isShutDown = false
   /// The reason for falling back from libssh2 to the system's `ssh`, if a fallback has occurred.
   private var fallbackReason: String?
+  /// The second connection, which is opened when a repeatable change times out on the first.
+  private var spare: HostLink?
 
   init(
     _ settings: SSHSettings, keyStore: KeyStore, limiter: ConnectionLimiter,
@@ -74,6 +76,9 @@ actor HostLink {
     let session = self.session
     self.session = nil
     await session?.close()
+    let spare: HostLink? = self.spare
+    self.spare = nil
+    await spare?.shutDown()
   }
 }
 
@@ -211,11 +216,28 @@ extension HostLink {
   /// The delays before a query is retried on a new connection.
   private static let queryRetryDelays: [Duration] = [.zero, .milliseconds(500), .seconds(2)]
 
+  /// Runs a command.
+  ///
+  /// A repeatable change that times out is repeated on a second connection. It may be the renewal of the lock, which
+  /// must not wait for steps that hold all the sessions of the first (`MaxSessions`).
+  func run(_ request: RemoteRequest) async throws -> RemoteResult {
+    do {
+      return try await runReconnecting(request)
+    } catch SSHError.commandTimedOut where request.effect == .repeatableChange && !isShutDown {
+      let spare: HostLink =
+        self.spare
+        ?? HostLink(
+          settings, keyStore: keyStore, limiter: limiter, jumpHosts: jumpHosts, report: report)
+      self.spare = spare
+      return try await spare.runReconnecting(request)
+    }
+  }
+
   /// Runs a command, and reconnects if necessary.
   ///
   /// An idle connection can be lost without notice. If the loss is detected before the command is sent, the command is
   /// retried once on a new connection. A query is retried even if it was already sent.
-  func run(_ request: RemoteRequest) async throws -> RemoteResult {
+  private func runReconnecting(_ request: RemoteRequest) async throws -> RemoteResult {
     let end = ContinuousClock.now + request.limit
     var pauses = Self.queryRetryDelays.prefix(request.isQuery ? .max : 1)
     while true {

@@ -13,7 +13,7 @@ struct OutputCollector {
   private var preamble: [UInt8] = []
   /// The offset at which the marker search resumes, so that small reads do not rescan the whole buffer.
   private var searchOffset = 0
-  private var outputBytes: [UInt8] = []
+  private(set) var outputBytes: [UInt8] = []
   /// The text after the marker on the same line; nil until the marker is received.
   private(set) var markerPayload: String?
   /// Whether output beyond the limit was discarded.
@@ -113,7 +113,7 @@ func printableLine(_ bytes: some Collection<UInt8>) -> String {
 
 extension [UInt8] {
   /// Returns the range of the last occurrence of `bytes`.
-  fileprivate func lastRange(of bytes: [UInt8]) -> Range<Int>? {
+  func lastRange(of bytes: [UInt8]) -> Range<Int>? {
     var start = count - bytes.count
     while start >= 0 {
       if self[start] == bytes[0], self[start..<start + bytes.count].elementsEqual(bytes) {

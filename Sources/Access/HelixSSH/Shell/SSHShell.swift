@@ -31,10 +31,11 @@ struct SSHShell: Shell {
   func run(_ command: Command) async throws -> CommandOutput {
     let request = RemoteRequest(
       command: command.line, escalation: escalation(for: command.become),
-      input: RemoteInput(command.input), isQuery: command.effect != .change,
+      input: RemoteInput(command.input), effect: command.effect,
       limit: command.timeout, onTimeout: command.onTimeout)
     do {
-      return try await perform(request)
+      guard let script = request.queryScript else { return try await perform(request) }
+      return try await performVerified(script, of: request)
     } catch let error as SSHError {
       throw error.diagnostic(settings, command: command.line)
     }
@@ -72,9 +73,26 @@ struct SSHShell: Shell {
   /// It allows for PAM's delay after a wrong password.
   private static let passwordCheckTimeout = Duration.seconds(120)
 
-  private func perform(_ request: RemoteRequest) async throws -> CommandOutput {
+  /// The number of times that a script is run again if its output is damaged.
+  private static let rereadLimit: Int = 2
+
+  private func performVerified(_ script: [UInt8], of request: RemoteRequest) async throws
+    -> CommandOutput
+  {
+    let wrapper: VerifiedScript = VerifiedScript()
+    var request: RemoteRequest = request
+    request.input = .bytes(wrapper.text(running: script))
+    for _ in 0..<Self.rereadLimit {
+      do { return try await perform(request, wrapper) } catch SSHError.damagedOutput { continue }
+    }
+    return try await perform(request, wrapper)
+  }
+
+  private func perform(_ request: RemoteRequest, _ wrapper: VerifiedScript? = nil) async throws
+    -> CommandOutput
+  {
     guard let escalation = request.escalation else {
-      return try output(of: try await link.run(request))
+      return try output(of: try await link.run(request), wrapper)
     }
     let check = RemoteRequest(
       command: ":", escalation: escalation, limit: Self.passwordCheckTimeout)
@@ -83,7 +101,7 @@ struct SSHShell: Shell {
       check: {
         let result = try await link.run(check)
         if let problem = result.becomeProblem { return problem }
-        _ = try output(of: result)
+        _ = try output(of: result, nil)
         return nil
       },
       attempt: { escalation in
@@ -91,17 +109,23 @@ struct SSHShell: Shell {
         request.escalation = escalation
         let result = try await link.run(request)
         if let problem = result.becomeProblem { return .failure(problem) }
-        return .success(try output(of: result))
+        return .success(try output(of: result, wrapper))
       })
     return try result.mapError { SSHError.escalation(escalation, $0) }.get()
   }
 
   /// Returns a command's output; throws if the start marker is missing, regardless of the exit status.
-  private func output(of result: RemoteResult) throws(SSHError) -> CommandOutput {
+  private func output(of result: RemoteResult, _ wrapper: VerifiedScript?) throws(SSHError)
+    -> CommandOutput
+  {
     guard result.output.markerPayload != nil else {
       if result.hasStarted { throw .outputLost }
       throw .notStarted(
         status: result.status, lines: result.errors.preambleLines + result.output.preambleLines)
+    }
+    if let wrapper {
+      return try wrapper.output(
+        status: result.status, output: result.output.outputBytes, errors: result.errors)
     }
     return CommandOutput(
       status: result.status, output: result.output.text, errors: result.errors.text,

@@ -76,7 +76,7 @@ struct Upload {
 
   private func readState() async throws -> UploadState {
     let script = UploadScripts.readState(of: transfer.destination, size: file.size)
-    let output = try await run(script, isQuery: true)
+    let output = try await run(script, effect: .query)
     guard output.status == 0 else { throw writeError(output) }
     return UploadState(output.output)
   }
@@ -130,13 +130,13 @@ extension Upload {
   }
 
   private func run(
-    _ script: String, input: RemoteInput = .nothing, isQuery: Bool = false
+    _ script: String, input: RemoteInput = .nothing, effect: CommandEffect = .change
   ) async throws -> CommandOutput {
     do {
       return try await runCommand(
         RemoteRequest(
           command: "sh -c \(shellQuoted(script)) helix", escalation: escalation, input: input,
-          isQuery: isQuery, limit: max(remainingTime, .milliseconds(1))))
+          effect: effect, limit: max(remainingTime, .milliseconds(1))))
     } catch SSHError.commandTimedOut {
       throw SSHError.upload(
         .timedOut(

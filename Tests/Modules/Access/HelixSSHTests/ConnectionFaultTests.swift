@@ -59,7 +59,7 @@ struct ConnectionFaultTests {
   }
 
   private func request(limit: Duration, isQuery: Bool = false) -> RemoteRequest {
-    RemoteRequest(command: Self.command, isQuery: isQuery, limit: limit)
+    RemoteRequest(command: Self.command, effect: isQuery ? .query : .change, limit: limit)
   }
 
   /// Logs in through a faulty connection; returns the error, or nil on success.

@@ -50,7 +50,7 @@ struct HostileDefenseTests {
       let flood = "printf '\\n%s ' \"$helix_mark\"; head -c 200000000 /dev/zero"
       do {
         _ = try await link.run(
-          RemoteRequest(command: flood, isQuery: true, limit: .seconds(200)))
+          RemoteRequest(command: flood, effect: .query, limit: .seconds(200)))
       } catch SSHError.commandTimedOut {
         Issue.record("the command did not finish")
       } catch is SSHError {}

@@ -31,7 +31,7 @@ struct HostileResourceTests {
       let result = try await link.run(
         RemoteRequest(
           command: "head -c \(size) /dev/zero; head -c \(size / 10) /dev/zero >&2; exit 4",
-          isQuery: isQuery, limit: .seconds(120)))
+          effect: isQuery ? .query : .change, limit: .seconds(120)))
       #expect(result.status == 4)
       #expect(result.output.isTruncated)
       #expect(result.errors.isTruncated)

@@ -110,7 +110,7 @@ struct LiveJumpTests {
       RemoteRequest(
         command: "p=$PPID; while [ \"$(cat /proc/$p/comm)\" != sshd ]; do"
           + " p=$(cut -d' ' -f4 /proc/$p/stat); done; kill -9 $p; sleep 5", limit: .seconds(20)))
-    let again = RemoteRequest(command: "echo 2", isQuery: true, limit: .seconds(20))
+    let again = RemoteRequest(command: "echo 2", effect: .query, limit: .seconds(20))
     #expect(try await link.run(again).output.text == "2\n")
     await jumpHosts.close()
   }

@@ -53,6 +53,24 @@ struct LiveQueryTests {
     await provider.closeAll()
   }
 
+  @Test(
+    "a repeatable change uses a second connection while a step holds the only session",
+    arguments: TransportChoice.both)
+  func onlySessionIsBusy(transport: TransportChoice) async throws {
+    let server = try SSHServer(config: ["MaxSessions 1"])
+    let provider = SSHShellProvider(local: server.local)
+    let shell = try await provider.shell(to: server.host(transport: transport))
+    let (started, renewed) = (server.folder.path + "/started", server.folder.path + "/renewed")
+    async let step = shell.run(
+      Command("touch \(started); until [ -e \(renewed) ]; do sleep 0.05; done", become: .never))
+    #expect(await eventually { FileManager.default.fileExists(atPath: started) })
+    let renewal = try await shell.run(
+      Command("touch \(renewed)", become: .never, effect: .repeatableChange, timeout: .seconds(4)))
+    #expect(renewal.status == 0)
+    #expect(try await step.status == 0)
+    await provider.closeAll()
+  }
+
   @Test("a query completes with large input, partly read input or output over the limit")
   func streams() async throws {
     let server = try SSHServer()

@@ -26,7 +26,7 @@ struct RoundTripTests {
         let result = try await link.run(
           RemoteRequest(
             command: hasInput ? "sh -s" : script,
-            input: hasInput ? .bytes(Array(script.utf8)) : .nothing, isQuery: true,
+            input: hasInput ? .bytes(Array(script.utf8)) : .nothing, effect: .query,
             limit: .seconds(30)))
         #expect(result.output.text.contains("Linux\n\(number)\n"))
         counts.append(relay.traffic.roundTrips - counts.reduce(0, +))
@@ -49,7 +49,7 @@ struct RoundTripTests {
       let link = peerLink(try server.settings(through: relay.port))
       let asked = try await link.run(
         RemoteRequest(
-          command: "sh -s", input: .bytes(Array("echo said".utf8)), isQuery: true,
+          command: "sh -s", input: .bytes(Array("echo said".utf8)), effect: .query,
           limit: .seconds(30)))
       #expect(asked.output.text == "said\n")
       await link.close()
