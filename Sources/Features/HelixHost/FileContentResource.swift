@@ -32,6 +32,8 @@ package struct FileContentResource: TaskResource, FileTask {
   private let content: TemplateText
   /// The raw bytes of a binary file, for which `content` holds the Base64 encoding.
   private let bytes: [UInt8]?
+  /// The checksum of the desired content; empty if the content has secrets or is too large for a diff.
+  private let checksum: String
   private var attributes: FileAttributes
   /// Whether an existing file is left unchanged (`force: false`).
   private let keepsExisting: Bool
@@ -73,6 +75,8 @@ package struct FileContentResource: TaskResource, FileTask {
           at: call.location))
     }
     content = text
+    let plain: [UInt8]? = bytes ?? text.plain.map { Array($0.utf8) }
+    checksum = plain.flatMap { $0.count <= FileState.maxDiffBytes ? sha256(of: $0) : nil } ?? ""
   }
 
   /// Returns the path that a task writes if `dest` is a directory; nil if the task sets `content`.
@@ -82,7 +86,7 @@ package struct FileContentResource: TaskResource, FileTask {
 
   /// Returns the fact that reads the file's state without revealing any secrets in the file.
   private func fact(_ path: String) -> Fact<FileState> {
-    mayContainSecrets(path) ? .secretFile(path) : .file(path)
+    mayContainSecrets(path) ? .secretFile(path) : .file(path, desired: checksum)
   }
 
   /// Whether the file's current or desired content may contain secrets.

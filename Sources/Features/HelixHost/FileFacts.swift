@@ -38,7 +38,7 @@ package struct FileState: Sendable, Hashable {
   package var sha256: String?
   /// The keyed fingerprint of a file whose content must not leave the host.
   package var fingerprint: String?
-  /// The content of a text file of at most `maxDiffBytes`.
+  /// The content of a text file of at most `maxDiffBytes` that differs from the desired content.
   package var content: String?
   /// The target of a symlink.
   package var target: String?
@@ -64,11 +64,13 @@ extension Fact where Value == FileState {
   /// The state of a path, including the content of a small text file for use in a diff.
   ///
   /// The command prints the file content or link target last, so that neither can be mistaken for an attribute.
-  package static func file(_ path: String) -> Fact<FileState> {
+  /// It omits the content of a file that has the checksum `desired`.
+  package static func file(_ path: String, desired: String = "") -> Fact<FileState> {
     fact(
       "file", path, checksum: \.sha256,
       content: """
         sum=$(sha256sum <"$f") && echo "sha256 ${sum%% *}"
+        [ "${sum%% *}" = '\(desired)' ] ||
         if [ "$helix_size" -le \(FileState.maxDiffBytes) ]; then echo; cat "$f"; fi
         """)
   }

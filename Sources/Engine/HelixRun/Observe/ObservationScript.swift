@@ -14,9 +14,9 @@ package struct ObservationScript: Sendable {
 
   /// Creates the script; `nonce` is an unpredictable alphanumeric string that frames the output.
   ///
-  /// `limit` caps the total output in bytes, which stops a fact with endless output. The default fits the node list of
-  /// a cluster with several hundred hosts.
-  package init(_ requests: [FactRequest], nonce: String, limit: Int = 4 * 1024 * 1024) {
+  /// `limit` caps the output in bytes, which stops a fact with endless output. The default fits the node list of
+  /// a cluster with several hundred hosts, and is below the limit of a command's output.
+  package init(_ requests: [FactRequest], nonce: String, limit: Int = 4000 * 1024) {
     schedule = FactSchedule(requests, nonce: nonce)
     self.nonce = nonce
     self.limit = limit
@@ -31,15 +31,10 @@ package struct ObservationScript: Sendable {
     let script =
       [
         // Unset the key variable first. If the login shell exported it, the key would be exported too.
-        "set +a; unset \(FactPrelude.keyVariable); \(FactPrelude.keyVariable)=\(keyWord); "
-          + "helix_whole=\(nonce)",
+        "set +a; unset \(FactPrelude.keyVariable); \(FactPrelude.keyVariable)=\(keyWord)",
         "\(FactPrelude.nowVariable)=\(now)",
-        ShellScript.environmentSetup, FactPrelude.script, framingFunctions, "{",
-      ] + schedule.lines + [
-        // This marker proves that the first line arrived. A shell start-up file may consume that line, and every
-        // fingerprint would then be computed without the key.
-        "printf '\\n%s done\\n' \"${helix_whole-}\"", "} | head -c \(limit)", "",
-      ]
+        ShellScript.environmentSetup, FactPrelude.script, framingFunctions, "{ :",
+      ] + schedule.lines + ["} | head -c \(limit)", ""]
     return SecretValue(script.joined(separator: "\n"))
   }
 
@@ -53,28 +48,28 @@ package struct ObservationScript: Sendable {
 extension ObservationScript {
   /// Parses the facts from the script's output.
   ///
-  /// - Throws: A `Diagnostic` without a location if the last frame is missing.
+  /// If the output has reached the limit, the result has only some of the facts, and another script must read the rest.
+  ///
+  /// - Throws: A `Diagnostic` without a location if a frame is missing for another reason, or if no fact fits.
   package func answers(in output: String) throws(Diagnostic) -> [FactID: FactAnswer] {
     let parsedOutput = ParsedFactOutput(output, nonce: nonce)
     if parsedOutput.markers.contains("has no sha256sum") { throw missingSHA256SumError }
+    let isFull: Bool = output.utf8.count >= limit
     var answers: [FactID: FactAnswer] = [:]
     for (index, request) in requests.enumerated() {
-      guard let answer = parsedOutput.answers[index] else {
-        throw output.utf8.count >= limit
-          ? outputLimitError(request) : incompleteOutput(after: index, total: requests.count)
+      if let answer = parsedOutput.answers[index] {
+        answers[request.id] = answer
+      } else if !isFull {
+        throw incompleteOutput(after: index, total: requests.count)
       }
-      answers[request.id] = answer
     }
-    guard parsedOutput.markers.contains("done") else {
-      throw output.contains("\n done\n")
-        ? truncatedScriptError : incompleteOutput(after: requests.count, total: requests.count)
-    }
+    if answers.isEmpty, let first = requests.first { throw outputLimitError(first) }
     return answers
   }
 
   private func outputLimitError(_ request: FactRequest) -> Diagnostic {
     Diagnostic(
-      "the facts from the host exceed the limit of \(limit >> 10) KiB",
+      "a fact from the host exceeds the limit of \(limit >> 10) KiB",
       reason: "the limit was reached while reading the fact \(request.id)",
       remedy: "check on the host why that fact is so large, then run plan again")
   }
@@ -84,16 +79,6 @@ extension ObservationScript {
       "sha256sum is not installed on the host",
       reason: "helix-infra compares files and secrets by their SHA-256 checksums",
       remedy: "install coreutils on the host, then run \(.resume)")
-  }
-
-  private var truncatedScriptError: Diagnostic {
-    Diagnostic(
-      "the facts from the host are unreliable",
-      reason: "the host received only part of the script; a shell start-up file such as .bashrc"
-        + " may be reading standard input",
-      remedy:
-        "make sure that start-up files read no input in non-interactive shells, then run plan again"
-    )
   }
 
   private func incompleteOutput(after count: Int, total: Int) -> Diagnostic {
@@ -117,7 +102,7 @@ extension FactRequest {
 /// The output of each fact, parsed from between the nonce lines and keyed by request index.
 private struct ParsedFactOutput {
   private(set) var answers: [Int: FactAnswer] = [:]
-  /// The nonce lines that do not end a fact, such as `done`.
+  /// The nonce lines that do not end a fact, such as `has no sha256sum`.
   private(set) var markers: Set<String> = []
 
   init(_ output: String, nonce: String) {

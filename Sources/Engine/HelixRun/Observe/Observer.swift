@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 import Synchronization
 
-/// Reads the facts of all hosts in parallel, with one command for each user.
+/// Reads the facts of all hosts in parallel, with one command for each user, or more if the output reaches its limit.
 ///
 /// The SSH layer limits the number of concurrent logins.
 package struct Observer: Sendable {
@@ -75,7 +75,11 @@ extension Observer {
     for user in (requests.isEmpty ? [.root] : requests.map(\.user).uniqued()) {
       let own = requests.filter { $0.user == user }
       do {
-        all.merge(try await answers(to: own, on: host, as: user, shell)) { first, _ in first }
+        var rest: [FactRequest] = own
+        repeat {
+          all.merge(try await answers(to: rest, on: host, as: user, shell)) { first, _ in first }
+          rest.removeAll { all[$0.id] != nil }
+        } while !rest.isEmpty
       } catch {
         try Task.checkCancellation()
         guard !own.isEmpty, own.allSatisfy(\.isOptional) else { throw error }

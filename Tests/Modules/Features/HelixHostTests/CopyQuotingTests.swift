@@ -1,6 +1,7 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import HelixSpec
 @testable import ResourceTestSupport
 import TestSupport
 import Testing
@@ -24,5 +25,17 @@ struct CopyQuotingTests {
       #expect(again.changes.map(\.action) == [.none], "\(path.debugDescription)")
     }
     #expect(try folder.names.count == 40)
+  }
+
+  @Test("a host sends the content of a file only if it differs", .needsRootOrUserNamespace)
+  func unchangedContent() async throws {
+    let folder = try ScratchFolder()
+    let path = try folder.write("it's é\n", to: "file")
+    for (content, isSent) in [("it's é\n", false), ("other\n", true)] {
+      let (_, observation) = try await LocalTaskRunner().observe(
+        "copy", ["dest": .text(path), "content": .text(content)])
+      let answer = try #require(observation.answer(FactID("file:\(path)"), on: TaskCall.testHost))
+      #expect(answer.output.contains("it's é") == isSent)
+    }
   }
 }

@@ -152,17 +152,6 @@ struct ObservationScriptTests {
     #expect(try await gatherFacts(["echo so"], in: shell, noise: motd).first??.output == "so\n")
   }
 
-  @Test("detects when a shell start-up file consumes the script's first line", arguments: shells)
-  func firstLineConsumed(shell: String) async throws {
-    let script = ObservationScript(
-      [FactRequest(id: FactID("a"), command: "echo a")], nonce: "n0nce")
-    let output = try await LocalHost.shell.run(
-      Command(
-        "read -r line; \(shell) -s", input: .secret(script.text(key: key, now: 1_700_000_000))))
-    let error = #expect(throws: Diagnostic.self) { try script.answers(in: output.output) }
-    #expect(error?.summary == "the facts from the host are unreliable")
-  }
-
   @Test("preserves fact output that resembles the delimiter between facts", arguments: shells)
   func fakeFrameMarker(shell: String) async throws {
     let text = "guess end 0 0\nguess begin 1\nguess done\n"
@@ -194,10 +183,10 @@ struct ObservationScriptTests {
   func endlessOutput(shell: String) async throws {
     for endless in ["while :; do echo more; done", "yes"] {
       let error = await #expect(throws: Diagnostic.self) {
-        try await gatherFacts(["echo well", endless, "echo late"], in: shell, limit: 64 * 1024)
+        try await gatherFacts([endless, "echo late"], in: shell, limit: 64 * 1024)
       }
-      #expect(error?.summary == "the facts from the host exceed the limit of 64 KiB")
-      #expect(error?.reason == "the limit was reached while reading the fact fact-1")
+      #expect(error?.summary == "a fact from the host exceeds the limit of 64 KiB")
+      #expect(error?.reason == "the limit was reached while reading the fact fact-0")
     }
   }
 
@@ -230,8 +219,7 @@ struct ObservationScriptTests {
   func truncatedOutput(share: Double) throws {
     let script = ObservationScript(
       ["a", "b"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")
-    let whole =
-      "\nn0nce begin 0\nA\nn0nce end 0 0\n\nn0nce begin 1\nB\nn0nce end 1 0\n\nn0nce done\n"
+    let whole = "\nn0nce begin 0\nA\nn0nce end 0 0\n\nn0nce begin 1\nB\nn0nce end 1 0\n"
     #expect(try script.answers(in: whole).count == 2)
     let part = String(whole.prefix(Int(Double(whole.count) * share)))
     let error = #expect(throws: Diagnostic.self) { try script.answers(in: part) }

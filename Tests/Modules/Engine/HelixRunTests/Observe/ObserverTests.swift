@@ -45,6 +45,31 @@ struct ObserverTests {
     #expect(local.commands.map(\.become) == [.never])
   }
 
+  private func observe(_ commands: [String], in shell: SpyShell) async throws -> Observation {
+    let observer = Observer(
+      shells: HostShells(hosts: [host("web-1")], remote: ScriptedProvider([shell])),
+      key: SecretValue("secret-key"), events: log)
+    let requests = commands.enumerated().map { FactRequest(id: FactID("\($0)"), command: $1) }
+    return try await observer.observe(["web-1": requests])
+  }
+
+  @Test("reads the facts that exceed the limit of one command with the next")
+  func manyFacts() async throws {
+    let shell = SpyShell("web-1")
+    let observation = try await observe((0..<3).map { "yes \($0) | head -c 1500000" }, in: shell)
+    let outputs = (0..<3).map { observation.answer(FactID("\($0)"), on: "web-1")?.output }
+    #expect(outputs == (0..<3).map { String(repeating: "\($0)\n", count: 750_000) })
+    #expect(shell.commands.count == 2)
+  }
+
+  @Test("names a fact that exceeds the limit by itself")
+  func endlessFact() async throws {
+    let observation = try await observe(["echo well", "yes", "echo late"], in: SpyShell("web-1"))
+    #expect(
+      observation.unreachableReason(of: "web-1")?.reason
+        == "the limit was reached while reading the fact 1")
+  }
+
   @Test("reports an unreachable host and still queries the remaining hosts")
   func unreachableHost() async throws {
     let observation = try await observe(["web-1", "web-2"], shells: [SpyShell("web-1")])
