@@ -55,7 +55,7 @@ actor Progress: RunProgress {
     let lines = permanentLines(for: event)
     guard bufferedLines == nil else { return bufferedLines?.append(contentsOf: lines) ?? () }
     if !lines.isEmpty { console.note(lines.map { $0 + "\n" }.joined()) }
-    if ticker == nil { ticker = Task { await tick() } }
+    if ticker == nil { ticker = Task(executorPreference: WorkThreads.shared) { await self.tick() } }
     guard isLive else { return }
     // Bypass the rate limit when the view appears or disappears, because other output may follow.
     let isDue = now - lastDrawTime > Self.minimumRedrawInterval

@@ -71,7 +71,7 @@ package struct ApplyRun: Sendable {
     }
     do {
       return try await RunLock.withLock(for: project.inventory.cluster?.name.value) {
-        try await apply(project)
+        try await withTaskExecutorPreference(WorkThreads.shared) { try await apply(project) }
       }
     } catch let taken as RunLock.HeldError {
       throw Failure(.locked, taken.diagnostic)

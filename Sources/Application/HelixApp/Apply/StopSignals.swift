@@ -76,7 +76,7 @@ package final class StopSignals {
 package func runUnlessStopped<Value: Sendable>(
   _ stop: StopRequest, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
-  let working = Task { try await work() }
+  let working = Task(executorPreference: WorkThreads.shared) { try await work() }
   let watching = Task {
     await stop.waitForRequest()
     if stop.isRequested { working.cancel() }

@@ -1,9 +1,12 @@
+import Dispatch
 import HelixModel
 import HelixSSH
 import Logging
 
 /// Logs connection events for troubleshooting.
 struct ConnectionLog: Sendable {
+  private static let queue: DispatchQueue = DispatchQueue(label: "helix.log")
+
   private let logger: Logger
   /// Hosts whose address is a secret.
   private let hostsWithSecretAddress: Set<HostName>
@@ -38,7 +41,9 @@ struct ConnectionLog: Sendable {
     case .touchNeeded(let host, let key):
       reportWarning("touch your security key \(key)", on: host)
     case .requested(let host):
-      logger.debug("command sent", metadata: ["host": "\(host)"])
+      guard logger.logLevel == .debug else { return }
+      // This runs on the connection's event loop, which must not wait for the reader of the log.
+      Self.queue.async { logger.debug("command sent", metadata: ["host": "\(host)"]) }
     }
   }
 

@@ -15,6 +15,8 @@ package actor HeldLock {
   private var lastRenewalTimes: [HostName: Duration]
   /// The new holder on each server where the lock was lost; the value is nil if the lock was only removed.
   private var newHolders: [HostName: LockHolder?] = [:]
+  /// The error of the last renewal, for each server on which it failed.
+  private var renewalErrors: [HostName: Diagnostic] = [:]
   /// The last time at which this process was known to be running.
   private var lastHeartbeat: Duration
   /// The period during which this process was suspended; cleared by the next successful renewal.
@@ -117,26 +119,27 @@ extension HeldLock {
   private nonisolated func renew(on server: HostName) async {
     let script = LockScripts.renew(number: fence.number, run: service.run)
     let requestedAt = service.clock.now
-    let answer = try? await withTimeout(LockService.scriptTimeout, clock: service.clock) {
-      [service] in
-      try await service.runScript(server, script)
-    }
+    let answer: Result<ServerLock, any Error> = await service.answer(of: server, to: script).value
     await recordRenewal(answer, of: server, requestedAt: requestedAt)
   }
 
-  private func recordRenewal(_ answer: ServerLock?, of server: HostName, requestedAt: Duration) {
+  private func recordRenewal(
+    _ answer: Result<ServerLock, any Error>, of server: HostName, requestedAt: Duration
+  ) {
     guard !Task.isCancelled else { return }
-    if let answer {
-      if answer.verdict == .renewed {
-        lastRenewalTimes[server] = requestedAt
-        newHolders[server] = nil
-        if lossReason == nil, let suspendedInterval, requestedAt >= suspendedInterval.upperBound {
-          self.suspendedInterval = nil
-        }
-      } else {
-        lastRenewalTimes[server] = nil
-        newHolders.updateValue(answer.holder, forKey: server)
+    renewalErrors[server] = nil
+    switch answer {
+    case .success(let lock) where lock.verdict == .renewed:
+      lastRenewalTimes[server] = requestedAt
+      newHolders[server] = nil
+      if lossReason == nil, let suspendedInterval, requestedAt >= suspendedInterval.upperBound {
+        self.suspendedInterval = nil
       }
+    case .success(let lock):
+      lastRenewalTimes[server] = nil
+      newHolders.updateValue(lock.holder, forKey: server)
+    case .failure(let error):
+      renewalErrors[server] = service.shells.connectionError(of: server, error)
     }
     checkMajority()
   }
@@ -188,7 +191,7 @@ extension HeldLock {
     guard ours.count < service.majority else { return }
     lossReason = service.lossDiagnostic(
       kept: ours, to: newHolders.values.compactMap(\.self).first, taken: newHolders.keys.sorted(),
-      after: suspendedInterval.map { $0.upperBound - $0.lowerBound })
+      after: suspendedInterval.map { $0.upperBound - $0.lowerBound }, errors: renewalErrors)
     for handler in lossHandlers { handler() }
     lossHandlers = []
   }

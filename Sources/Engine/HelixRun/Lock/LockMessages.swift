@@ -68,10 +68,10 @@ extension LockService {
 
   /// Returns the diagnostic for a lost lock.
   ///
-  /// `suspension` is the time for which this process was suspended, if any.
+  /// `suspension` is the time for which this process was suspended, if any. `errors` are those of the last renewals.
   func lossDiagnostic(
     kept: [HostName], to newHolder: LockHolder?, taken: [HostName],
-    after suspension: Duration? = nil
+    after suspension: Duration? = nil, errors: [HostName: Diagnostic] = [:]
   ) -> Diagnostic {
     let need = "the lock requires \(majority) of \(servers.count) servers"
     let left =
@@ -92,10 +92,15 @@ extension LockService {
           + " and the lock expires after \(LockService.timeToLive) s without renewal",
         remedy: "keep the machine awake, and run \(.resume)")
     }
+    let failures: [String] = servers.filter { !kept.contains($0) }.map { server in
+      let cause: [String] = [errors[server]?.summary ?? "no response", errors[server]?.reason]
+        .compactMap(\.self)
+      return "\(server) (\(cause.joined(separator: ": ")))"
+    }
     return Diagnostic(
       summary,
       reason: taken.isEmpty
-        ? "the servers were unreachable for renewal; \(need), and \(left)"
+        ? "the renewal failed on \(failures.joined(separator: ", ")); \(need), and \(left)"
         : "the lock was removed on \(commaSeparated(taken)); \(need), and \(left)",
       remedy: "when no other run holds the lock, run \(.resume); to check it: \(.status)")
   }

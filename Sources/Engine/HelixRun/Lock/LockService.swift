@@ -69,11 +69,12 @@ struct LockService: Sendable {
     }
   }
 
-  private func answer(of host: HostName, to script: String) async -> HostAnswer<
+  /// Runs a lock script with a time limit.
+  func answer(of host: HostName, to script: String) async -> HostAnswer<
     Result<ServerLock, any Error>
   > {
     do {
-      // A request may reconnect after its own timeout has begun, while the acquired copies are not renewed yet.
+      // A request may reconnect after its own timeout has begun, or be repeated on a second connection.
       let lock = try await withTimeout(Self.scriptTimeout * 2, clock: clock) {
         try await runScript(host, script)
       }

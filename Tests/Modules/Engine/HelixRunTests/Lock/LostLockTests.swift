@@ -71,7 +71,8 @@ struct LostLockTests {
     #expect(await eventually { stop.isRequested })
     #expect(
       await held.lossReason?.reason
-        == "the servers were unreachable for renewal; the lock requires 2 of 3 servers, and "
+        == "the renewal failed on master-1 (cannot connect to master-1), master-2 (cannot connect to"
+        + " master-2); the lock requires 2 of 3 servers, and "
         + "this run holds it only on master-3")
   }
 
