@@ -8,6 +8,9 @@
 # A shell's `read` takes one byte at a time. `head -c` of busybox takes whatever is available, so it
 # must be the last reader of a query.
 
+# A query may contain secrets, which must stay out of the environment.
+set +a
+
 helix_answer() {
   if [ "$helix_input" -gt 0 ]; then
     head -c "$helix_input" | {

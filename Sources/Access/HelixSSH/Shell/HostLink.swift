@@ -223,12 +223,16 @@ extension HostLink {
   func run(_ request: RemoteRequest) async throws -> RemoteResult {
     do {
       return try await runReconnecting(request)
-    } catch SSHError.commandTimedOut where request.effect == .repeatableChange && !isShutDown {
+    } catch let timeout as SSHError {
+      guard case .commandTimedOut = timeout, request.effect == .repeatableChange, !isShutDown
+      else { throw timeout }
       let spare: HostLink =
         self.spare
         ?? HostLink(
           settings, keyStore: keyStore, limiter: limiter, jumpHosts: jumpHosts, report: report)
       self.spare = spare
+      // A failed second login would hide the cause, and a refused one would count as permanent.
+      guard (try? await spare.liveSession()) != nil else { throw timeout }
       return try await spare.runReconnecting(request)
     }
   }

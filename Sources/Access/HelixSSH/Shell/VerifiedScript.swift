@@ -11,11 +11,13 @@ struct VerifiedScript: Sendable {
 
   /// Returns the text that `sh -s` reads instead of `script`.
   ///
-  /// The first line is empty, because a start-up file may consume it.
+  /// The first line is empty, because a start-up file may consume it. The output may contain secrets, so the
+  /// variable that collects it must not be exported, as it would be with `SHELLOPTS=allexport`.
   func text(running script: [UInt8]) -> [UInt8] {
     let runner: String = renderScript(
       .verifiedOutput, ["helix_seal": seal, "helix_limit": Self.limit])
-    return Array("\nhelix_script() { :\n".utf8) + script + Array("\n}\n\(runner)\n".utf8)
+    return Array("\nset +ae; unset helix_sealed\nhelix_script() { :\n".utf8) + script
+      + Array("\n}\n\(runner)\n".utf8)
   }
 
   /// Returns the status and output of the script, given those of the wrapper.

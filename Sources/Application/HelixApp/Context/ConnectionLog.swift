@@ -22,7 +22,16 @@ struct ConnectionLog: Sendable {
   }
 
   /// Logs routine SSH events at debug level, and reports important events as warnings.
-  func record(_ event: SSHEvent) {
+  ///
+  /// It returns at once, because a connection, which may carry the renewal of the lock, must not wait for a reader.
+  func record(_ event: SSHEvent) { Self.queue.async { write(event) } }
+
+  /// Waits until the recorded events are written.
+  static func flush() async {
+    await withCheckedContinuation { done in queue.async { done.resume() } }
+  }
+
+  private func write(_ event: SSHEvent) {
     switch event {
     case .connected(let host, let address):
       logger.debug(
@@ -41,9 +50,7 @@ struct ConnectionLog: Sendable {
     case .touchNeeded(let host, let key):
       reportWarning("touch your security key \(key)", on: host)
     case .requested(let host):
-      guard logger.logLevel == .debug else { return }
-      // This runs on the connection's event loop, which must not wait for the reader of the log.
-      Self.queue.async { logger.debug("command sent", metadata: ["host": "\(host)"]) }
+      logger.debug("command sent", metadata: ["host": "\(host)"])
     }
   }
 

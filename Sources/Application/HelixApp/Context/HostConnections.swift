@@ -119,6 +119,7 @@ package struct HostConnections {
   package func close() async {
     await remoteShellProvider.closeAll()
     await closingTask?.value
+    await ConnectionLog.flush()
   }
 }
 

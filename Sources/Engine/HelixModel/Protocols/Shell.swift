@@ -51,7 +51,7 @@ package struct Command: Sendable {
   package var input: CommandInput
   package var become: Become
   package var effect: CommandEffect
-  /// The time limit for the whole command.
+  /// The time limit for the whole command; a repeatable change that exceeds it gets a second attempt.
   package var timeout: Duration
   /// A callback for progress notes, which a local command prints with the prefix `helix-note `.
   ///
@@ -59,6 +59,8 @@ package struct Command: Sendable {
   package var onNote: (@Sendable (String) -> Void)?
   package static let notePrefix = "helix-note "
   /// A callback that receives the output so far if the command times out, before `run` throws.
+  ///
+  /// A query's stdout is empty then, because it is sent in one piece.
   package var onTimeout: (@Sendable (CommandOutput) -> Void)?
 
   package init(

@@ -102,10 +102,13 @@ package actor HeldLock {
 extension HeldLock {
   /// Renews the lock on one server periodically.
   ///
-  /// Each server has a separate task, so that an unresponsive server does not delay other renewals.
+  /// Each server has a separate task, so that an unresponsive server does not delay other renewals. The interval
+  /// counts from the request, so that a slow renewal leaves time for another one before the lease ends.
   private nonisolated func keepRenewing(on server: HostName) async {
+    var due: Duration = service.clock.now + Self.renewalInterval
     while !Task.isCancelled {
-      do { try await service.clock.sleep(for: Self.renewalInterval) } catch { return }
+      do { try await service.clock.sleep(for: max(.zero, due - service.clock.now)) } catch { return }
+      due = service.clock.now + Self.renewalInterval
       await renew(on: server)
     }
   }

@@ -22,6 +22,14 @@ struct VerifiedScriptTests {
     try wrapper.output(status: 0, output: output, errors: OutputCollector(announced: "", limit: 0))
   }
 
+  @Test("exports neither the script nor its output if the login shell exports everything")
+  func allExport() throws {
+    let wrapper = VerifiedScript()
+    let printed = try output(
+      of: ": canary; env | grep -c 'c[a]nary'", wrapper, in: "env SHELLOPTS=allexport:errexit bash")
+    #expect(try verify(printed, wrapper) == CommandOutput(status: 1, output: "0\n"))
+  }
+
   @Test("keeps the status and the output", arguments: shells)
   func exactOutput(shell: String) throws {
     let wrapper = VerifiedScript()
