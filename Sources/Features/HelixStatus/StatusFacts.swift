@@ -227,7 +227,7 @@ package struct StatusQuery: Sendable {
   }
 
   private static let commonRequests = [
-    ClockReading.fact.request, K3sHostState.requestWithoutCrashLoops,
+    ClockReading.fact.request, K3sHostState.requestWithoutUpgradingNodes,
     InstalledBinary.fact.request,
     HostVitals.fact.request, CertificateExpiries.fact.request, MachineFacts.fact.request,
   ]

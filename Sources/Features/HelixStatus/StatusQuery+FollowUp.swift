@@ -6,20 +6,11 @@ package import HelixPlan
 
 extension StatusQuery {
   /// Returns the next requests, or none if the observation is complete.
-  package func followUp(to observation: Observation) -> [HostName: [FactRequest]] {
-    var requests = objectFollowUp(to: observation)
-    for host in observation.hosts.keys where K3sHostState.mayBeCrashLooping(host, in: observation) {
-      requests[host, default: []].append(K3sHostState.requestWithoutUpgradingNodes)
-    }
-    return requests
-  }
-
-  /// Returns the next requests for the cluster's objects.
   ///
   /// All servers have the same objects, so only the first healthy server is queried. If no server is healthy, or that
   /// query fails to return the nodes and pods, the remaining running servers are queried. They are queried in parallel,
   /// so that their timeouts do not add up.
-  private func objectFollowUp(to observation: Observation) -> [HostName: [FactRequest]] {
+  package func followUp(to observation: Observation) -> [HostName: [FactRequest]] {
     let running = cluster.servers.compactMap { server -> (host: HostName, state: K3sHostState)? in
       guard let state = observation.value(of: K3sHostState.fact, on: server.host),
         state.unit(.server).isActive

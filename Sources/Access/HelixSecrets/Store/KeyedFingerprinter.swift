@@ -27,9 +27,7 @@ package struct KeyedFingerprinter: Fingerprinter {
   }
 
   package func fingerprint(ofValue value: [UInt8]) -> String {
-    let prefix = key.reveal() + [UInt8(ascii: ":")]
-    let inner = sha256(of: prefix + value)
-    return sha256(of: prefix + Array(inner.utf8))
+    keyedFingerprint(of: value, key: key)
   }
 
   package func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }

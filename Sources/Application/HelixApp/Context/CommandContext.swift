@@ -292,6 +292,7 @@ package struct CommandContext {
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
     (context.commands, context.causes) = (commands, project.catalogue.causes)
+    context.redaction = SettingsRedaction.standard
     // Redact all declared secrets. Even a step that writes no secret, such as a restart, may print one in an error.
     let confidential = project.declaredSecrets
     return await Executor(

@@ -7,7 +7,7 @@
 # yaml               the start of a YAML file, whose lines follow after `| `
 
 . data-dir.sh
-. redact.sh
+. raw-text.sh
 
 # `helix_lines WORD FILE…` prints each line of the files that exist after the word, and fails if one is unreadable.
 helix_lines() {
@@ -32,7 +32,7 @@ helix_service_settings() {
   # shellcheck disable=SC2086  # Paths with blanks are not supported.
   helix_raw=$(systemctl cat "$1.service" | sed 's/^/text /' && helix_lines text $helix_files) || return
   printf '%s\n' "$helix_raw"
-  helix_records "$1" | helix_report secrets
+  helix_records "$1" | helix_raw settings
   helix_unit_records "$1" | awk -F '\t' '{ print ($1 == "variable" ? "export " : "text ") $3 $5 }'
   # The running process has the variables from before the last edit.
   helix_pid=$(systemctl show -p MainPID "$1.service" | cut -d= -f2)

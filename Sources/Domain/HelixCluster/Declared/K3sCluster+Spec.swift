@@ -99,7 +99,7 @@ extension K3sCluster {
         .agent: PortInUse.fact([10250]),
       ],
       clusterState: clusterState + directories, dataDirectoryQueries: directories,
-      settings: SettingsFacts(HostRedaction(cluster)))
+      settings: SettingsFacts(SettingsRedaction(cluster)))
   }
 
   /// Returns the registration address without its port, if it has one.
@@ -259,14 +259,6 @@ extension K3sCluster {
     }
     return [CIDR(address?.contains(":") == true ? "fd00:42::/56" : "10.42.0.0/16")].compactMap(
       \.self)
-  }
-}
-
-extension HostRedaction {
-  init(_ cluster: K3sCluster) {
-    self.init(
-      servers: cluster.serverSettings, agents: cluster.agentSettings,
-      hosts: Array(cluster.hostSettings.values), registries: cluster.registries)
   }
 }
 

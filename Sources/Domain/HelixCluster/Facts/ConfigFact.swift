@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The k3s config files on a host, with secrets replaced by fingerprints before they leave the host.
+/// The k3s config files on a host, with secrets replaced by fingerprints.
 package struct InstalledConfig: Sendable, Hashable {
   /// The entries of config.yaml; nil if there is no file.
   private var text: String?
@@ -20,7 +20,7 @@ package struct InstalledConfig: Sendable, Hashable {
   private var invalidLine: String?
   /// Whether an unindented entry can be appended to config.yaml.
   package private(set) var isAppendable: Bool = true
-  /// The fingerprints of values that the host recognizes as secrets without help from the inventory.
+  /// The fingerprints of values that are recognized as secrets without help from the inventory.
   package private(set) var recognizedSecrets: Set<String> = []
 
   struct DropIn: Sendable, Hashable {
@@ -65,21 +65,17 @@ extension InstalledConfig {
 
   /// The unredacted variant of `fact`, used only by the `init` command to import secrets.
   package static let unredactedFact = Fact<InstalledConfig>(
-    "k3s-config-with-secrets", command: command(.disabled), parse: parse, summary: { _ in "read" })
+    "k3s-config-with-secrets", command: command, redaction: SettingsRedaction.disabled,
+    parse: parse, summary: { _ in "read" })
 
-  static func fact(_ redaction: HostRedaction) -> Fact<InstalledConfig> {
+  static func fact(_ redaction: SettingsRedaction) -> Fact<InstalledConfig> {
     Fact(
-      "k3s-config", command: command(redaction), setup: unitCache, parse: parse, summary: \.summary)
+      "k3s-config", command: command, setup: unitCache, redaction: redaction, parse: parse,
+      summary: \.summary)
   }
 
-  private static func command(_ redaction: HostRedaction) -> String {
-    renderScript(
-      .configFact,
-      redaction.inputs.merging([
-        "helix_adopted_line": InstalledConfigAccess.preservedModeHeader,
-        "helix_secret_lines": redaction.secretLines,
-      ]) { $1 })
-  }
+  private static let command: String = renderScript(
+    .configFact, ["helix_adopted_line": InstalledConfigAccess.preservedModeHeader])
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledConfig {

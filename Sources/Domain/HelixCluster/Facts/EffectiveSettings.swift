@@ -128,7 +128,7 @@ extension EffectiveSettings {
 
   /// Returns whether a key has the same value in the running and the installed settings.
   ///
-  /// If redact.awk masked a running value without a fingerprint, the value counts as a match.
+  /// If `NodeArguments` masked a running value without a fingerprint, the value counts as a match.
   private static func valuesMatch(
     _ running: K3sSettings, _ installed: K3sSettings, _ key: String,
     _ fingerprints: (any Fingerprinter)?

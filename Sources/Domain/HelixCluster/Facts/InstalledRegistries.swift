@@ -12,20 +12,20 @@ package struct InstalledRegistries: Sendable, Hashable {
   /// The fact used to parse the response to `SettingsFacts.registries`.
   package static let fact: Fact<InstalledRegistries?> = fact(.standard)
 
-  static func fact(_ redaction: HostRedaction) -> Fact<InstalledRegistries?> {
+  static func fact(_ redaction: SettingsRedaction) -> Fact<InstalledRegistries?> {
     Fact(
       "k3s-registries",
       command: """
         : inline
-        \(ScriptLibrary.redact)
+        \(ScriptLibrary.rawText)
         if [ -f \(K3sPaths.registries) ]; then
           stat -c 'mode %a %U' \(K3sPaths.registries)
           printf 'fingerprint %s\\n' "$(helix_fingerprint <\(K3sPaths.registries))"
-          helix_redact registries \(shellQuoted(redaction.declaredKeysText)) <\(K3sPaths.registries)
+          helix_raw registries <\(K3sPaths.registries)
           echo end
         else echo absent; fi
         """,
-      setup: unitCache, parse: parse, summary: { $0.map(\.summary) ?? "absent" })
+      redaction: redaction, parse: parse, summary: { $0.map(\.summary) ?? "absent" })
   }
 
   @Sendable

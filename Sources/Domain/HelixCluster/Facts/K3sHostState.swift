@@ -117,13 +117,14 @@ package struct K3sHostState: Sendable, Hashable {
 extension K3sHostState {
   package static let fact = Fact<K3sHostState>(
     "k3s-state", command: command(listingUpgrades: true), setup: unitCache,
-    parse: parse, summary: \.summary)
+    redaction: SettingsRedaction.standard, parse: parse, summary: \.summary)
 
   /// A variant of the request that omits `upgradingNodes` to save a request.
   ///
   /// Do not use it for plans, which must know about upgrade jobs before they restart a server.
   package static let requestWithoutUpgradingNodes = FactRequest(
-    id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache)
+    id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache,
+    redaction: SettingsRedaction.standard)
 
   private static func command(listingUpgrades: Bool) -> String {
     renderScript(.hostStateFact, ["helix_lists_upgrades": listingUpgrades])

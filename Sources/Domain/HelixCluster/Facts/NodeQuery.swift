@@ -6,10 +6,5 @@ package enum NodeQuery {
   ///
   /// Facts pass it as their `batchScript` argument. For each fact, it prints the template's output followed by the
   /// marker `answered`. If the API does not return the list, it prints the marker `silent`.
-  package static let program: String = program(redacts: true)
-
-  static func program(redacts: Bool) -> String {
-    let query = renderScript(.nodesQuery, ["helix_redacts": redacts])
-    return redacts ? "\(ScriptLibrary.redact)\n\(query)" : query
-  }
+  package static let program: String = renderScript(.nodesQuery)
 }

@@ -38,18 +38,19 @@ package struct NodeList: Sendable, Hashable {
 
   package static let fact = Fact<NodeList?>(
     "k3s-nodes", command: template, batchScript: NodeQuery.program,
-    parse: parse, summary: { $0.map(\.summary) ?? "no response" })
+    redaction: SettingsRedaction.standard, parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
   /// A variant of the request that returns unredacted node arguments.
   ///
   /// The `init` command compares the arguments with the imported settings.
   package static let requestWithSecrets = FactRequest(
-    id: fact.request.id, command: template, batchScript: NodeQuery.program(redacts: false))
+    id: fact.request.id, command: template, batchScript: NodeQuery.program,
+    redaction: SettingsRedaction.disabled)
 
-  /// A variant of the request that omits the node arguments, and therefore needs no redaction.
+  /// A variant of the request that omits the node arguments, which are most of its output.
   package static let requestWithoutArguments = FactRequest(
     id: fact.request.id, command: publicColumns + #"{"\n"}{end}"#,
-    batchScript: NodeQuery.program(redacts: false))
+    batchScript: NodeQuery.program)
 
   private static let template =
     publicColumns + #"{.metadata.annotations.k3s\.io/node-args}{"\n"}{end}"#

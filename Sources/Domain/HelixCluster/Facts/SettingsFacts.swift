@@ -10,7 +10,7 @@ package struct SettingsFacts: Sendable {
 
   static let standard = SettingsFacts(.standard)
 
-  init(_ redaction: HostRedaction) {
+  init(_ redaction: SettingsRedaction) {
     config = InstalledConfig.fact(redaction).request
     serverUnit = InstalledUnit.fact(.server, redaction).request
     agentUnit = InstalledUnit.fact(.agent, redaction).request

@@ -42,27 +42,29 @@ package struct InstalledUnit: Sendable, Hashable {
     role == .server ? serverFact : agentFact
   }
 
-  static func fact(_ role: K3sNodeRole, _ redaction: HostRedaction) -> Fact<InstalledUnit> {
+  static func fact(_ role: K3sNodeRole, _ redaction: SettingsRedaction) -> Fact<InstalledUnit> {
     Fact(
-      "k3s-unit", command: command(role, redaction), setup: unitCache, parse: parse,
+      "k3s-unit", command: command(role), setup: unitCache, redaction: redaction, parse: parse,
       summary: \.summary)
   }
 
   /// Returns the unredacted variant of `fact`, used only by the `init` command to import secrets.
   package static func unredactedFact(_ role: K3sNodeRole) -> Fact<InstalledUnit> {
     Fact(
-      "k3s-unit-with-secrets", command: command(role, .disabled), parse: parse,
+      "k3s-unit-with-secrets", command: command(role), redaction: SettingsRedaction.disabled, parse: parse,
       summary: { _ in "read" })
   }
 
   private static let serverFact: Fact<InstalledUnit> = fact(.server, .standard)
   private static let agentFact: Fact<InstalledUnit> = fact(.agent, .standard)
 
-  private static func command(_ role: K3sNodeRole, _ redaction: HostRedaction) -> String {
+  private static func command(_ role: K3sNodeRole) -> String {
     renderScript(
       .unitFact,
-      redaction.inputs.merging(["helix_role": role.rawValue, "helix_default_service": role.service])
-      { $1 }, arguments: commands)
+      [
+        "helix_role": role.rawValue, "helix_default_service": role.service,
+        "helix_generated_mark": GeneratedFile.marker,
+      ], arguments: commands)
   }
 
   @Sendable

@@ -45,8 +45,8 @@ enum ConfigEncoder {
 extension K3sSettings {
   /// The content of config.yaml, with keys sorted and ambiguous values quoted.
   ///
-  /// Secrets get a `# secret` comment, so that redact.awk still recognizes them after they leave the inventory.
-  /// redact.awk also hides single-quoted values, because version 0.1 wrote secrets that way. Plain values of
+  /// Secrets get a `# secret` comment, so that they are still recognized after they leave the inventory.
+  /// `SettingRecords` also hides single-quoted values, because version 0.1 wrote secrets that way. Plain values of
   /// potentially secret keys therefore use double quotes.
   package var rendered: TemplateText {
     encoded { key, word in

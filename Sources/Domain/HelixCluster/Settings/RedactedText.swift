@@ -3,7 +3,7 @@ package import HelixPlan
 
 /// Text from k3s settings that is safe to show in a diff, a file or a message.
 ///
-/// The host has already replaced secrets with fingerprints (`HostRedaction`). This type replaces the fingerprints with
+/// `SettingsRedaction` has already replaced secrets with fingerprints. This type replaces the fingerprints with
 /// a placeholder, and also hides plain-text credentials from the inventory.
 package struct RedactedText: Sendable, Hashable, CustomStringConvertible {
   package static let placeholder = "‹redacted›"
@@ -21,7 +21,7 @@ package struct RedactedText: Sendable, Hashable, CustomStringConvertible {
     if let mark = line.firstRange(of: CredentialPatterns.fingerprintPrefix) {
       return line[..<mark.lowerBound] + placeholder
     }
-    // Plain `key: value` lines are not scanned, because the host has already redacted them by key.
+    // Plain `key: value` lines are not scanned, because they are already redacted by key.
     guard line.contains("@") || line.contains("=") else { return String(line) }
     let bytes = Array(line.utf8)
     let ranges = CredentialPatterns.ranges(in: bytes).filter { !bytes[$0].elementsEqual("…".utf8) }

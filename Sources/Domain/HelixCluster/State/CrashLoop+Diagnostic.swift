@@ -22,7 +22,7 @@ extension CrashLoop {
 
   /// Returns the fatal log line, or a notice if the line may contain part of a secret argument.
   ///
-  /// The host redacts only complete values.
+  /// `FatalLine` redacts only complete values.
   private func lastExitDescription(with settings: K3sSettings) -> String {
     let keys = settings.keysWithSecrets.filter { K3sFlags[$0]?.secrecy != .always }
     guard keys.isEmpty else {

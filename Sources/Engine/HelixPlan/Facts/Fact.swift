@@ -44,7 +44,7 @@ package struct FactAnswer: Hashable, Sendable, Codable {
 }
 
 /// The part of a `Fact` that is sent to the host: its command, without the parser.
-package struct FactRequest: Hashable, Sendable, Codable {
+package struct FactRequest: Hashable, Sendable {
   package let id: FactID
   /// A read-only POSIX shell script that runs as `user`; see `FactPrelude` for the functions it may call.
   ///
@@ -66,21 +66,21 @@ package struct FactRequest: Hashable, Sendable, Codable {
   /// removed from the command and from later snippets before they are sent. Lists that start with the same snippets
   /// share those snippets.
   package let setup: [String]
+  /// The rules for the `RawText` in the output.
+  package let redaction: (any RawTextRedaction)?
   package private(set) var user = Become.root
   /// Whether the host still counts as reachable if the command cannot run, for example without sudo.
   package private(set) var isOptional = false
 
-  private enum CodingKeys: String, CodingKey {
-    case id, command
-    case batchScript = "together"
-    case setup, user, isOptional
-  }
-
-  package init(id: FactID, command: String, batchScript: String? = nil, setup: [String] = []) {
+  package init(
+    id: FactID, command: String, batchScript: String? = nil, setup: [String] = [],
+    redaction: (any RawTextRedaction)? = nil
+  ) {
     self.id = id
     self.command = command
     self.batchScript = batchScript
     self.setup = setup
+    self.redaction = redaction
   }
 
   /// Returns an optional request that runs the command as `user`.
@@ -92,11 +92,16 @@ package struct FactRequest: Hashable, Sendable, Codable {
     if user != .root {
       request = FactRequest(
         id: id.qualified(by: user), command: batchScript == nil ? "cd /\n\(command)" : command,
-        batchScript: batchScript.map { "cd /\n\($0)" })
+        batchScript: batchScript.map { "cd /\n\($0)" }, redaction: redaction)
     }
     request.user = user
     request.isOptional = true
     return request
+  }
+
+  package static func == (left: FactRequest, right: FactRequest) -> Bool {
+    (left.id, left.command, left.batchScript, left.setup, left.user, left.isOptional)
+      == (right.id, right.command, right.batchScript, right.setup, right.user, right.isOptional)
   }
 
   // Hash only the ID: commands are long, and different requests share an ID only by mistake.
@@ -115,10 +120,11 @@ package struct Fact<Value: Sendable>: Sendable {
 
   package init(
     _ id: String, command: String, batchScript: String? = nil, setup: [String] = [],
+    redaction: (any RawTextRedaction)? = nil,
     parse: @escaping @Sendable (FactAnswer) throws(Diagnostic) -> Value,
     summary: @escaping @Sendable (Value) -> String
   ) {
-    request = FactRequest(id: FactID(id), command: command, batchScript: batchScript, setup: setup)
+    request = FactRequest(id: FactID(id), command: command, batchScript: batchScript, setup: setup, redaction: redaction)
     self.parse = parse
     self.summary = summary
   }

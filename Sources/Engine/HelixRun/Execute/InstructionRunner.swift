@@ -58,7 +58,14 @@ struct InstructionRunner: Sendable {
   }
 
   func execute(_ command: Command) async throws -> CommandOutput {
-    try await context.shells.shell(to: host).run(command).withoutPartialLines
+    let raw: CommandOutput = try await context.shells.shell(to: host).run(command)
+    var output: CommandOutput = raw.withoutPartialLines
+    for stream in [\CommandOutput.output, \.errors] {
+      output[keyPath: stream] = RawText.redacting(output[keyPath: stream], by: context.redaction) {
+        _ in ""
+      }
+    }
+    return output
   }
 
   /// Runs a command and throws if it fails; the error quotes only stderr.

@@ -31,6 +31,8 @@ package struct RunContext: Sendable {
   /// Completes the commands in failures and notes, which the run record stores as text.
   package var commands: (any CommandRenderer)?
   package var causes: [ReportedCause] = []
+  /// The rules for the `RawText` in the output of steps.
+  package var redaction: (any RawTextRedaction)?
 
   /// Creates the context of a run.
   ///

@@ -46,18 +46,21 @@ package struct ObservationScript: Sendable {
 }
 
 extension ObservationScript {
-  /// Parses the facts from the script's output.
+  /// Parses the facts from the script's output, and redacts them with the fingerprint key.
   ///
   /// If the output has reached the limit, the result has only some of the facts, and another script must read the rest.
   ///
   /// - Throws: A `Diagnostic` without a location if a frame is missing for another reason, or if no fact fits.
-  package func answers(in output: String) throws(Diagnostic) -> [FactID: FactAnswer] {
+  package func answers(in output: String, key: SecretValue) throws(Diagnostic) -> [FactID: FactAnswer] {
     let parsedOutput = ParsedFactOutput(output, nonce: nonce)
     if parsedOutput.markers.contains("has no sha256sum") { throw missingSHA256SumError }
     let isFull: Bool = output.utf8.count >= limit
     var answers: [FactID: FactAnswer] = [:]
     for (index, request) in requests.enumerated() {
-      if let answer = parsedOutput.answers[index] {
+      if var answer = parsedOutput.answers[index] {
+        answer.output = RawText.redacting(answer.output, by: request.redaction) {
+          keyedFingerprint(of: $0, key: key)
+        }
         answers[request.id] = answer
       } else if !isFull {
         throw incompleteOutput(after: index, total: requests.count)

@@ -113,7 +113,7 @@ extension Observer {
     }
     let received = clock.wallTime / 1000
     do throws(Diagnostic) {
-      var answers = try script.answers(in: output.output)
+      var answers = try script.answers(in: output.output, key: fingerprintKey)
       for request in requests where request.readsControllerTime {
         answers[request.id]?.output += "\(received)\n"
       }

@@ -20,7 +20,6 @@ s3_flag=${s3_flag?}
 
 . data-dir.sh
 . k3s-environment.sh
-. redact.sh
 . restore-record.sh
 . without-debug.sh
 
@@ -72,7 +71,9 @@ copy_config() {
     # the data directory, which may be lost.
     printf '%s\n' "$records" | awk -F '\t' '
       $1 == "key" { keeps = $2 !~ /^(server|cluster-init|log|alsologtostderr|etcd-s3-config-secret)$/ }
-      keeps' | helix_redact everything | sed '/^token-file: .*\/server\/token$/d' >"$copy"
+      !keeps { next }
+      $1 == "key" { prefix = $3 == "list" ? "  - " : $4 ": "; if ($3 == "list") print $4 ":" }
+      $1 == "item" && !(prefix == "token-file: " && $4 ~ /\/server\/token$/) { print prefix $5 }' >"$copy"
   done
 }
 helix_with_config_files copy_config

@@ -80,7 +80,7 @@ struct KubectlCallsTests {
       $0.replacing($1, with: root.path + $1)
     }
     let ran = try run(script: "PATH=\(root.path)/bin:$PATH\n\(relocated)")
-    _ = try script.answers(in: ran.output)
+    _ = try script.answers(in: ran.output, key: SecretValue("key"))
     return root.text(of: "calls").split(separator: "\n").map(String.init)
   }
 }

@@ -282,7 +282,7 @@ extension StatusFactsTests {
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
     let outputs = { () throws -> [String?] in
       let result = try host.run(script: text, in: shell)
-      let answers = try script.answers(in: result.output)
+      let answers = try script.answers(in: result.output, key: SecretValue("key"))
       return requests.map { answers[$0.id]?.output }
     }
     try stubK3s(

@@ -69,10 +69,10 @@ struct K3sScenario {
   }
 
   /// The redaction rules that a plan for this cluster uses when it reads host settings.
-  var redaction: HostRedaction {
+  var redaction: SettingsRedaction {
     let inventory = cluster.inventory
     let valid = inventory.cluster.flatMap { try? K3sCluster($0, inventory: inventory, managed: []) }
-    return valid.map { HostRedaction($0) } ?? .standard
+    return valid.map { SettingsRedaction($0) } ?? .standard
   }
 
   static func profile(_ name: String, _ fact: String) throws -> String {
@@ -134,7 +134,8 @@ struct K3sScenario {
       helix_fingerprint() { printf 'fp-%s\n' "$(cat)"; }
       helix_fingerprint_of() { helix_fingerprinted=fp-$1; }
       """#
-    return try host.run(.run(script: "\(prelude)\n\(fact.request.command)")).output
+    let output = try host.run(.run(script: "\(prelude)\n\(fact.request.command)")).output
+    return fact.request.redacting(output) { "fp-\(String(decoding: $0, as: UTF8.self))" }
   }
 }
 

@@ -67,7 +67,7 @@ struct FakeKubectl {
     let observation = ObservationScript(facts.map(\.request), nonce: randomNonce())
     let script = observation.text(key: SecretValue("key"), now: 0).reveal()
     let result = try run(String(decoding: script, as: UTF8.self), in: shell, served: served)
-    let answers = try observation.answers(in: result.output)
+    let answers = try observation.answers(in: result.output, key: SecretValue("key"))
     return try facts.map { try $0.parse(try #require(answers[$0.request.id])) }
   }
 

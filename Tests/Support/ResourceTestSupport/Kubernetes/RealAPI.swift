@@ -108,7 +108,7 @@ struct RealAPI {
     let script = ObservationScript(requests, nonce: randomNonce())
     let text = String(
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
-    let answers = try script.answers(in: server.perform(text, stopping: false).output)
+    let answers = try script.answers(in: server.perform(text, stopping: false).output, key: SecretValue("key"))
     observation.hosts["master-1"] = .answered(recorded.merging(answers) { $1 })
     return observation
   }

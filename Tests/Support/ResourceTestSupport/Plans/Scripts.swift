@@ -18,6 +18,14 @@ extension Instruction {
 }
 
 extension FactRequest {
+  /// Redacts the output of `script` as an observer does, by default with the key of `ShellHost.ask`.
+  func redacting(
+    _ output: String,
+    fingerprint: ([UInt8]) -> String = { keyedFingerprint(of: $0, key: SecretValue("key")) }
+  ) -> String {
+    RawText.redacting(output, by: redaction, fingerprint: fingerprint)
+  }
+
   /// A standalone script that runs this fact request and prints its output.
   var script: String {
     guard let batchScript else { return (setup + [command]).joined(separator: "\n") }

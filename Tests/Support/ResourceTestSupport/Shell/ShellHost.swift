@@ -180,20 +180,20 @@ struct ShellHost: Sendable {
       \(stubs)
       \(relocated(fact.request.script))
       """
-    let answer = answer(from: try run(relocatedScript: script, in: shell))
+    let answer = answer(to: fact.request, from: try run(relocatedScript: script, in: shell))
     return (try fact.parse(answer), answer.output)
   }
 
   /// Runs only the command of a request, without the fact prelude or the request's setup.
   func answer(to request: FactRequest, in shell: String = "sh") throws -> FactAnswer {
     let script = request.batchScript == nil ? request.command : request.script
-    return answer(from: try run(script: "(eval \(shellQuoted(script)))", in: shell))
+    return answer(to: request, from: try run(script: "(eval \(shellQuoted(script)))", in: shell))
   }
 
-  private func answer(from result: ProcessResult) -> FactAnswer {
+  private func answer(to request: FactRequest, from result: ProcessResult) -> FactAnswer {
     FactAnswer(
       status: Int(result.status),
-      output: result.output.replacingOccurrences(of: root.path, with: ""))
+      output: request.redacting(result.output).replacingOccurrences(of: root.path, with: ""))
   }
 
   // MARK: - Relocation

@@ -50,9 +50,7 @@ for helix_default in k3s k3s-agent; do
       grep -q 'Node password rejected' && echo password-rejected ;;
   esac
   printf 'unit %s %s %s\n' "$helix_default" "${helix_activity:-unknown}" "$helix_enabled"
-  # `requestWithoutCrashLoops` omits that function.
-  if [ "$helix_restarts" != 0 ] && ! command -v helix_crash_loop >/dev/null; then echo may-crash-loop
-  elif [ "$helix_restarts" != 0 ] && helix_fatal=$(helix_crash_loop "$helix_unit"); then
+  if [ "$helix_restarts" != 0 ] && helix_fatal=$(helix_crash_loop "$helix_unit"); then
     printf 'crash-loop-of-%s %s\n' "$helix_default" "$helix_fatal"
   fi
   case $helix_activity:$helix_default:${helix_pid:-0} in

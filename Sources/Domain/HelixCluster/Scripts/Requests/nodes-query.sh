@@ -4,10 +4,8 @@
 # template's lines followed by `answered`, or `silent` if the API does not return the list. `ObservationScript`
 # defines `helix_begin` and `helix_end`.
 
-# Whether to hide the secrets in the annotation k3s.io/node-args, which requires redact.sh.
-helix_redacts=${helix_redacts?}
-
 . kubectl.sh
+. raw-text.sh
 
 # `helix_answer ROW…` prints the rows of the template whose position is `helix_part`.
 helix_answer() {
@@ -21,7 +19,7 @@ helix_answer() {
 helix_queries='' helix_template='' helix_next=''
 while IFS='	' read -r helix_number helix_row; do
   helix_template=$helix_template$helix_next$helix_row helix_next='helix-next{"\n"}'
-  case $helix_redacts:$helix_row in true:*node-args*) helix_number=$helix_number:redact ;; esac
+  case $helix_row in *node-args*) helix_number=$helix_number:raw ;; esac
   helix_queries="$helix_queries $helix_number"
 done
 if helix_served &&
@@ -37,7 +35,7 @@ helix_part=0
 for helix_number in $helix_queries; do
   helix_begin "${helix_number%:*}"
   case $helix_number in
-  *:redact) helix_answer "$@" | helix_report nodes ;;
+  *:raw) helix_answer "$@" | helix_raw nodes ;;
   *) helix_answer "$@" ;;
   esac
   echo "$helix_outcome"

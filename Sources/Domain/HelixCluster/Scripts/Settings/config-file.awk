@@ -3,7 +3,7 @@
 # k3s reads the first YAML document as a list of entries: a repeated key replaces the earlier one, and `key+` appends to
 # it (pkg/configfilearg/parser.go, `readConfigFile`). `keys` has the words `SHORT-NAME=KEY`.
 #
-# Values are printed only in `item` records, so that redact.awk decides on each of them.
+# Values are printed only in `item` records, so that `SettingRecords` decides on each of them.
 #
 # State:
 #   rest     the text that is not parsed yet

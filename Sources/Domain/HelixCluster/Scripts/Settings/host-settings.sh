@@ -1,6 +1,6 @@
 # The reader of k3s's settings on a host. No other script parses a unit, an environment file or a config file.
 #
-# It prints records of tab-separated fields. They contain credentials, so they leave the host only through redact.sh.
+# It prints records of tab-separated fields. They contain credentials, so they leave the host only as `RawText`.
 #
 #   variable  KEY  NAME=   VALUE  LINE  FILE   KEY is empty unless k3s reads the variable as a setting
 #   word      -    -       VALUE  LINE         a word of the command that belongs to no flag of the subcommand

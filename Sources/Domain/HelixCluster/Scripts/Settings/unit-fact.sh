@@ -1,19 +1,18 @@
 # Prints the systemd unit of k3s, its command line and its settings in the environment, the variable names of its
 # environment file, the checksums of the kill and uninstall scripts, and the state of the links to k3s. The last line
-# is `end`. Secrets are replaced by their fingerprints.
+# is `end`.
 : inline
 
 # `server` or `agent`, and the default name of its unit.
 helix_role=${helix_role?}
 helix_default_service=${helix_default_service?}
-# The inputs of redact.awk.
-helix_form=${helix_form?}
-helix_declared=${helix_declared?}
+# The text that identifies a file that helix-infra wrote.
+helix_generated_mark=${helix_generated_mark?}
 # The commands that are links to k3s.
 set -- "$@"
 
 . k3s-units.sh
-. redact.sh
+. raw-text.sh
 
 helix_find_service "$helix_role"
 helix_service=${helix_service:-$helix_default_service}
@@ -23,11 +22,11 @@ helix_property "$helix_service.service" DropInPaths
 [ -z "$helix_selected" ] ||
   helix_print "$(grep -ls '^[[:blank:]]*ExecStart[[:blank:]]*=' $helix_selected)" 'command-drop-in '
 helix_read_unit "$helix_service"
-helix_report_text "$helix_filtered" "$helix_form" "$helix_declared"
+[ -z "$helix_filtered" ] || helix_print "$helix_filtered" | helix_raw settings
 helix_unit=/etc/systemd/system/$helix_service.service
 [ ! -f "$helix_unit" ] || {
   echo unit
-  helix_redact unit <"$helix_unit"
+  helix_raw unit <"$helix_unit"
 }
 [ ! -f "$helix_unit.env" ] || {
   stat -c 'environment %a %U' "$helix_unit.env"

@@ -71,6 +71,8 @@ struct CrashLoopTests {
       #"case "$*" in *_PID=1*) cat "$ROOT/manager.log" ;; *) cat "$ROOT/journal.log" ;; esac"#)
   }
 
+  private func redacted(_ output: String) -> String { K3sHostState.fact.request.redacting(output) }
+
   private var fatalLine: String? {
     get throws { try host.ask(K3sHostState.fact).unit(.server).crashLoop?.fatalLine }
   }
@@ -125,7 +127,7 @@ struct CrashLoopTests {
     #expect(output.contains("failed\n") && !output.contains("level=debug"), "\(output)")
   }
 
-  @Test("redacts secrets in the fatal log line on the host")
+  @Test("redacts secrets in the fatal log line")
   func redaction() throws {
     try host.write("K10abc::server:token-canary\n", to: "etc/rancher/k3s/token")
     try host.write("etcd-s3-secret-key: \"key/canary\"\n", to: "etc/rancher/k3s/config.yaml")
@@ -181,7 +183,7 @@ struct CrashLoopTests {
     ])
   func crashLoopDuringWait(line: String, remedy: String, isFatal: Bool) throws {
     try setUp(Self.twoActiveRuns, state: "running", now: 65, output: line)
-    let output = try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output
+    let output = redacted(try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output)
     var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
     policy.recordDiagnosis(output, by: JoinDiagnosis.diagnosis)
     let finding = policy.takeUrgentFinding()
@@ -217,7 +219,7 @@ struct CrashLoopTests {
       echo $n
       """
     #expect(
-      try host.apply([.run(script: script)]).output
+      redacted(try host.apply([.run(script: script)]).output)
         == "\(Command.notePrefix)log: k3s is in a crash loop: \(line)\n\(checks)\n")
   }
 
@@ -294,7 +296,7 @@ struct CrashLoopTests {
       "\(reasons)")
   }
 
-  @Test("omits the fatal log line if it may contain a secret that the host cannot redact")
+  @Test("omits the fatal log line if it may contain a secret that cannot be redacted")
   func secretSetting() throws {
     let warnings = try planWithLoopingAgent(config: "config kube-proxy-arg {argument}").warnings
     let reason = try #require(warnings.first { $0.summary.contains("crash loop") }?.reason)

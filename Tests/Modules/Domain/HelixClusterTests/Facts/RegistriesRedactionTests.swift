@@ -10,7 +10,7 @@ struct RegistriesRedactionTests {
 
   init() throws { host = try ShellHost() }
 
-  @Test("redacts possible secrets in registries.yaml on the host")
+  @Test("redacts possible secrets in registries.yaml")
   func redactsRegistries() throws {
     let canary = "canary-c0ffee"
     try host.write(

@@ -14,7 +14,8 @@ struct UnitCacheTests {
   ]
 
   private func output(of script: String, on host: ShellHost) throws -> [Substring] {
-    try host.run(.run(script: "\(FactPrelude.script)\n\(script)")).output
+    try K3sHostState.fact.request
+      .redacting(host.run(.run(script: "\(FactPrelude.script)\n\(script)")).output)
       .split(separator: "\n").filter { !$0.hasPrefix("now ") }
   }
 

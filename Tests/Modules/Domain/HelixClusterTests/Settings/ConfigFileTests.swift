@@ -84,12 +84,10 @@ struct ConfigFileTests {
       input: String(decoding: try JSONEncoder().encode(lists), as: UTF8.self))
     try #require(written.status == 0, "\(written.all)")
     // Like a real fingerprint, this one is hexadecimal, so it cannot contain the separator "+".
-    let script = """
-      helix_fingerprint() { od -An -v -tx1 | tr -d ' \\n'; }
-      \(InstalledConfig.fact.request.command)
-      """
+    let request = InstalledConfig.fact.request
+    let output = try host.run(.run(script: request.command)).output
     let files = try InstalledConfig.fact.parse(
-      FactAnswer(status: 0, output: host.run(.run(script: script)).output)
+      FactAnswer(status: 0, output: request.redacting(output) { hexadecimal($0) })
     ).dropIns
     #expect(files.map { $0.entries?["node-label"]?.texts } == lists)
     #expect(

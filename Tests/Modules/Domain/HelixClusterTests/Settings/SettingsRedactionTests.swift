@@ -12,14 +12,14 @@ struct SettingsRedactionTests {
   private static let config = K3sInstallation.config
   private static let tokenFileLine = "token-file: /etc/rancher/k3s/token\n"
 
-  /// Returns the raw output of the host's settings facts for a cluster with the given declarations.
+  /// Returns the answers to the host's settings facts for a cluster with the given declarations.
   private func settingsFactsOutput(of adopted: K3sInstallation, declaring lines: String = "") throws
     -> String
   {
     let facts = try SettingsFacts(K3sScenario("server master-1 server", lines).redaction)
     let host = try adopted.makeHost()
     return try (facts.requests(.server) + [facts.registries]).map {
-      try host.run(.run(script: "\(FactPrelude.script)\n\($0.script)")).output
+      $0.redacting(try host.run(.run(script: "\(FactPrelude.script)\n\($0.script)")).output)
     }.joined()
   }
 

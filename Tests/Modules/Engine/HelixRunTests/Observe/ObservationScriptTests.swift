@@ -26,7 +26,7 @@ struct ObservationScriptTests {
       Command(
         "printf '\(noise)'; \(shell) -s", input: .secret(script.text(key: key, now: 1_700_000_000)))
     )
-    let answers = try script.answers(in: output.output)
+    let answers = try script.answers(in: output.output, key: SecretValue("key"))
     return requests.map { answers[$0.id] }
   }
 
@@ -41,7 +41,7 @@ struct ObservationScriptTests {
     let script = ObservationScript(requests, nonce: "n0nce")
     let output = try await LocalHost.shell.run(
       Command("\(shell) -s", input: .secret(script.text(key: key, now: 0))))
-    let answers = try script.answers(in: output.output)
+    let answers = try script.answers(in: output.output, key: SecretValue("key"))
     #expect(requests.map { answers[$0.id]?.output } == ["1\n", "\n", "1\n", "other\n", "\n"])
   }
 
@@ -57,7 +57,7 @@ struct ObservationScriptTests {
     #expect(String(decoding: text.reveal(), as: UTF8.self).ranges(of: "shared-text").count == 1)
     let output = try await LocalHost.shell.run(Command("\(shell) -s", input: .secret(text)))
     #expect(
-      try script.answers(in: output.output).values.map(\.output) == [
+      try script.answers(in: output.output, key: SecretValue("key")).values.map(\.output) == [
         "shared-text\n", "shared-text\n",
       ])
   }
@@ -75,7 +75,7 @@ struct ObservationScriptTests {
     let script = ObservationScript(requests, nonce: "n0nce")
     let output = try await LocalHost.shell.run(
       Command("\(shell) -s", input: .secret(script.text(key: key, now: 0))))
-    let answers = try script.answers(in: output.output)
+    let answers = try script.answers(in: output.output, key: SecretValue("key"))
     let token = try #require(answers["a"]?.output.split(separator: "\n").first)
     #expect(answers["b"]?.output == "\(token)+\n")
     #expect(answers["c"]?.output == "\(token)\n")
@@ -142,7 +142,7 @@ struct ObservationScriptTests {
     let text = String(decoding: script.text(key: key, now: 0).reveal(), as: UTF8.self)
       .replacing(ShellScript.environmentSetup, with: "PATH=/nonexistent")
     let output = try await LocalHost.shell.run(Command("sh -s", input: .text(text)))
-    let error = #expect(throws: Diagnostic.self) { try script.answers(in: output.output) }
+    let error = #expect(throws: Diagnostic.self) { try script.answers(in: output.output, key: SecretValue("key")) }
     #expect(error?.summary == "sha256sum is not installed on the host")
   }
 
@@ -220,9 +220,9 @@ struct ObservationScriptTests {
     let script = ObservationScript(
       ["a", "b"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")
     let whole = "\nn0nce begin 0\nA\nn0nce end 0 0\n\nn0nce begin 1\nB\nn0nce end 1 0\n"
-    #expect(try script.answers(in: whole).count == 2)
+    #expect(try script.answers(in: whole, key: SecretValue("key")).count == 2)
     let part = String(whole.prefix(Int(Double(whole.count) * share)))
-    let error = #expect(throws: Diagnostic.self) { try script.answers(in: part) }
+    let error = #expect(throws: Diagnostic.self) { try script.answers(in: part, key: SecretValue("key")) }
     #expect(error?.summary.hasPrefix("the host returned only") == true)
   }
 }
