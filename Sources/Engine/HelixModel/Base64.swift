@@ -5,7 +5,7 @@ package enum Base64 {
 
   private static let valuesByCharacter: [UInt8] = {
     var values = [UInt8](repeating: 255, count: 256)
-    for (value, letter) in alphabet.enumerated() { values[Int(letter)] = UInt8(value) }
+    for (value, byte) in alphabet.enumerated() { values[Int(byte)] = UInt8(value) }
     return values
   }()
 

@@ -39,10 +39,10 @@ package func suggestion(for name: String, among known: some Collection<String>) 
 private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
   var previous = Array(0...right.count)
   var current = previous
-  for (row, letter) in left.enumerated() {
+  for (row, byte) in left.enumerated() {
     current[0] = row + 1
     for (column, other) in right.enumerated() {
-      let substitution = previous[column] + (letter == other ? 0 : 1)
+      let substitution = previous[column] + (byte == other ? 0 : 1)
       current[column + 1] = min(substitution, previous[column + 1] + 1, current[column] + 1)
     }
     guard current.contains(where: { $0 <= maximumEditDistance }) else {

@@ -106,12 +106,25 @@ struct HouseRulesTests {
           let isType = hasWord(line, "Character") && line.contains(/\bCharacter\b(?!\()/)
           #expect(!isType, "\(place): a Character may hold a quotation mark and more")
           guard hasWord(line, "for") else { continue }
-          let loop = line.firstMatch(of: /for (letter|character|char) in (.*)/)
-          let isSafe = loop.map { $0.2.contains(/unicodeScalars|utf8|utf16|bytes/) } ?? true
-          #expect(isSafe, "\(place): loop over text.unicodeScalars")
+          #expect(!loopsOverCharacters(line), "\(place): loop over text.unicodeScalars")
         }
       }
     }
+  }
+
+  /// Returns whether a loop's variable is named like a unit of text, although the loop selects no such view.
+  private func loopsOverCharacters(_ line: some StringProtocol) -> Bool {
+    let loop = /(?i)for .*?\b(\w*(letter|character|scalar)|char|ch|c)\b.*? in (.*)/
+    guard let sequence = String(line).firstMatch(of: loop)?.3 else { return false }
+    return !sequence.contains(/(?i)scalars|utf8|utf16|bytes/)
+  }
+
+  @Test(
+    "the check of loops finds text that is iterated by Character",
+    arguments: ["scalar", "letter", "nextCharacter", "c", "(index, scalar)"])
+  func findsCharacterLoop(variable: String) {
+    #expect(loopsOverCharacters("for \(variable) in text {"))
+    #expect(!loopsOverCharacters("for \(variable) in text.unicodeScalars {"))
   }
 
   @Test("no module calls print")
