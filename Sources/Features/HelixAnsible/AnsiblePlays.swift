@@ -36,7 +36,7 @@ package struct AnsiblePlays: Resource {
 
   package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
     guard let cluster else { return nil }
-    return try ClusterState.read(cluster, &facts).quorum
+    return try ClusterState.read(cluster, for: .apply, &facts).quorum
   }
 
   /// A POSIX shell script that runs Ansible's syntax check on the plays.
@@ -60,7 +60,7 @@ package struct AnsiblePlays: Resource {
     }
     var usesSQLite = false
     if let cluster, !check.gates.isEmpty {
-      usesSQLite = try ClusterState.read(cluster, &facts).usesSQLite
+      usesSQLite = try ClusterState.read(cluster, for: .apply, &facts).usesSQLite
     }
     var change = ResourceChange(
       .update, reason: "run by ansible-playbook: \(command.delegationReason)",

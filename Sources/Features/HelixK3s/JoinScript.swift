@@ -104,7 +104,7 @@ package struct JoinScript {
   private var node: K3sNode {
     K3sNode(
       cluster: cluster, member: .init(host: HostName(group.name.value), address: ""), role: .agent,
-      location: group.name.location)
+      location: group.name.location, operation: .apply)
   }
 
   /// The settings that all machines of the group share, without the node name and provider ID.

@@ -16,7 +16,7 @@ struct RemainingUpgrades: Resource {
     guard let hop = round.hop, !hop.isLast else {
       return .unchanged(reason: "no further upgrades are pending")
     }
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     var diagnostic = hop.deferral(at: cluster.version.location)
     let left = nodesStillOutdated(after: hop, round, clusterState)
     guard !left.isEmpty else { return .deferred(diagnostic) }
@@ -45,7 +45,7 @@ extension RemainingUpgrades {
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     let round = try UpgradeRound.read(cluster, &facts)
     guard let hop = round.hop else { return nil }
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let behind = cluster.members.filter { member in
       round.changes[member.host] != nil
         || clusterState.nodes[member.nodeName]?.version.map { $0 < hop.to } == true

@@ -161,7 +161,7 @@ extension AutoscalerService {
       template.script.token = TemplateText(UserData.joinTokenPlaceholder)
       userData.append(privateFile(userDataPath(pool.pool), template.script.userData(of: pool.pool)))
     }
-    let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
+    let ca = try ClusterState.read(pools[0].api.cluster, for: .apply, &facts).identity
     let location = pools[0].pool.name.location
     let json = JSONText.write(
       ManifestValue.fields([("pools", .list(configured))]).node(at: location))

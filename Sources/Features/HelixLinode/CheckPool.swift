@@ -59,7 +59,7 @@ struct PoolCheck: Resource {
       "token", "create a join token, on \(launch.server)", on: launch.server, launch.preparation)
     let join = launch.joinStep(resuming: pool.name, undo: [])
     let tests = PodNetworkTest(
-      machine: machine, in: try ClusterState.read(pool.cluster, &facts), at: address,
+      machine: machine, in: try ClusterState.read(pool.cluster, for: .apply, &facts), at: address,
       on: launch.server)
     let cost = "\(try price(&facts)) " + (keepsMachine ? "per hour" : "for one started hour")
     return .change(
@@ -102,7 +102,7 @@ struct PoolCheck: Resource {
     guard case .available(let server) = try pool.api.availability(&facts) else {
       throw LinodePool.nodeListUnavailable(of: pool.cluster)
     }
-    let clusterState = try ClusterState.read(pool.cluster, &facts)
+    let clusterState = try ClusterState.read(pool.cluster, for: .apply, &facts)
     let listed = try facts.read(pool.machinesFact, on: .linode)
     let taken = Set(listed.otherNames + listed.machines.map(\.name)).union(clusterState.nodes.keys)
     var outsider = pool

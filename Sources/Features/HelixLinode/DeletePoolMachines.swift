@@ -33,7 +33,7 @@ package struct DeletePoolMachines: ClusterOperation {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     return [
       StrandedMachines(
-        api: ClusterAPI(cluster: cluster), pools: linode.pools.map(\.name.value),
+        api: ClusterAPI(cluster: cluster, operation: .apply), pools: linode.pools.map(\.name.value),
         disposableNodes: disposableNodes)
     ]
   }
@@ -59,7 +59,7 @@ struct StrandedMachines: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     // Refuse instead of deferring, so that the caller reports that the machines are still billed.
     if let failure = facts.observation.unreachableReason(of: .linode) { return .refused(failure) }
-    let clusterState = try ClusterState.read(api.cluster, &facts)
+    let clusterState = try ClusterState.read(api.cluster, for: .apply, &facts)
     guard let identity = clusterState.identity, let server = clusterState.runningServers.first
     else { return .refused(noServerError) }
     let clusterTag = LinodeMachine.caHashPrefix(identity)

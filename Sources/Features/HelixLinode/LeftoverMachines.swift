@@ -35,7 +35,7 @@ struct LeftoverMachines: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
-    let clusterState = try ClusterState.read(api.cluster, &facts)
+    let clusterState = try ClusterState.read(api.cluster, for: .apply, &facts)
     let mark = clusterState.identity.map(LinodeMachine.caHashPrefix)
     let now = api.cluster.servers.compactMap {
       facts.observation.value(of: ClockReading.fact, on: $0.host)?.hostTime

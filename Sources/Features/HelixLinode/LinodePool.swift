@@ -82,7 +82,7 @@ package struct LinodePool: Resource {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .available(let server), .starting(let server): host = server
     }
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     // Defer if no server can list the nodes. Otherwise every machine would look as if it had failed to join.
     guard clusterState.isNew || !clusterState.runningServers.isEmpty else {
       return .deferred(Self.nodeListUnavailable(of: cluster))

@@ -23,7 +23,8 @@ package enum LinodePoolRole: BuiltInRole {
     let removals =
       autoscaled.isEmpty ? cluster.servers.map { AutoscalerRemoval(host: $0.host) } : []
     let former = LeftoverMachines(
-      api: ClusterAPI(cluster: cluster), pools: pools.map(\.pool.name.value), selection: .all,
+      api: ClusterAPI(cluster: cluster, operation: .apply), pools: pools.map(\.pool.name.value),
+      selection: .all,
       after: removals.map(\.address))
     return removals + [firewall, former] + pools
       + (try autoscalerResources(autoscaled, inventory))
@@ -60,7 +61,8 @@ package enum LinodePoolRole: BuiltInRole {
     let firewall = PoolFirewall(cluster: cluster, spec: spec)
     let pools = spec.pools.map { pool in
       LinodePool(
-        api: ClusterAPI(cluster: cluster), pool: pool, spec: spec, mirror: mirror,
+        api: ClusterAPI(cluster: cluster, operation: .apply), pool: pool, spec: spec,
+        mirror: mirror,
         firewall: firewall.label, after: [firewall.address])
     }
     return (firewall, pools, cluster)

@@ -28,7 +28,7 @@ struct MachineRemoval {
     return NodeDrain(
       node: K3sNode(
         cluster: cluster, member: .init(host: HostName(machine.name), address: ""), role: .agent,
-        location: location), purpose: "removal", drain: UpgradeSpec.Drain())
+        location: location, operation: .apply), purpose: "removal", drain: UpgradeSpec.Drain())
   }
 
   private var newVolumeCheck: [Instruction] {
@@ -69,7 +69,7 @@ struct PoolEmptinessCheck: Resource {
   var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let nodes = try ClusterState.read(cluster, &facts).nodes
+    let nodes = try ClusterState.read(cluster, for: .apply, &facts).nodes
       .filter { $0.value.pool != nil && $0.value.providerID?.hasPrefix("linode://") == true }
     guard !nodes.isEmpty else { return .unchanged(reason: "no nodes belong to a Linode pool") }
     let labels = nodes.values.compactMap(\.pool)

@@ -34,7 +34,7 @@ struct PoolFirewall: Resource {
     var addresses = cluster.members.map(\.address).filter(isIPAddress)
     var networks = spec.allowedNetworks
     for member in cluster.members where !isIPAddress(member.address) {
-      let clusterState = try ClusterState.read(cluster, &facts)
+      let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
       addresses += clusterState.nodes[member.nodeName]?.addresses ?? []
       // Without the node list, any existing rule may be that of this host.
       if clusterState.runningServers.isEmpty { networks += current?.networks ?? [] }

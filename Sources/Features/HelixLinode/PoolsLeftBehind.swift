@@ -27,7 +27,9 @@ package struct PoolsLeftBehind: Resource {
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
   package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
-    guard let state = try? ClusterState.read(cluster, &facts), outdatedVersion(state) != nil else {
+    guard let state = try? ClusterState.read(cluster, for: .apply, &facts),
+      outdatedVersion(state) != nil
+    else {
       return []
     }
     return cluster.servers.map { FactQuery(InstalledAutoscaler.presenceFact, on: $0.host) }
@@ -39,7 +41,7 @@ package struct PoolsLeftBehind: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let state = try ClusterState.read(cluster, &facts)
+    let state = try ClusterState.read(cluster, for: .apply, &facts)
     guard let oldest = outdatedVersion(state) else {
       return .unchanged(reason: "the servers are not upgraded")
     }

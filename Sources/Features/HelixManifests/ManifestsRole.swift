@@ -16,7 +16,7 @@ package enum ManifestsRole: BuiltInRole {
     guard let manifests = spec.manifests else { throw Diagnostics(noManifestsError(call)) }
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
-    let api = ClusterAPI(cluster: cluster)
+    let api = ClusterAPI(cluster: cluster, operation: .apply)
     let overallOrder = ApplyOrder(manifests.phases.flatMap(applicableObjects))
     let charts = overallOrder.objects.filter { $0.group == "helm.cattle.io" }
     let record = AppliedObjectsConfigMap(

@@ -26,7 +26,7 @@ package enum SOPSAgeRole: BuiltInRole {
     }
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
-    let api = ClusterAPI(cluster: cluster)
+    let api = ClusterAPI(cluster: cluster, operation: .apply)
     let keys = identitiesSecret(bootstrap)
     var resources = namespaces(of: [keys] + bootstrap.manifests, api)
     resources.append(ClusterAgeSecret(api: api, manifest: keys, policy: policy))

@@ -19,7 +19,7 @@ package enum RolloutUpdateRole: BuiltInRole {
       given: call.given)
     try cluster.refuseNonMembers(call)
     let update = spec.osUpdate ?? OSUpdateSpec()
-    let all = cluster.nodes(of: call)
+    let all = cluster.nodes(of: call, for: .apply)
     let rollout = all.flatMap { node in
       let update = OSUpdate(node: node, spec: update)
       return NodeHooks(

@@ -134,7 +134,7 @@ struct StatusFacts: Sendable {
     for _ in 0...cluster.servers.count {
       var facts = FactReader(observation: known, fingerprints: NoFingerprints())
       do throws(Diagnostic) {
-        return try ClusterState.read(cluster, &facts)
+        return try ClusterState.read(cluster, for: .apply, &facts)
       } catch {
         guard case .host(let host, _) = error.place else { return nil }
         known.hosts[host] = .unreachable(error)

@@ -33,7 +33,7 @@ package enum SystemUpgradeRole: BuiltInRole {
     }
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
-    let api = ClusterAPI(cluster: cluster)
+    let api = ClusterAPI(cluster: cluster, operation: .apply)
     let (objects, release) = try controller(upgrade)
     return ControllerUpgrade(api: api, spec: upgrade, objects: objects, release: release).resources
   }

@@ -27,7 +27,7 @@ struct UpgradePlanResource: Resource {
   }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
-    role == .server ? try ClusterState.read(api.cluster, &facts).quorum : nil
+    role == .server ? try ClusterState.read(api.cluster, for: .apply, &facts).quorum : nil
   }
 
   private var plan: UpgradeSpec.PlanSpec { spec.plan(for: role) }
@@ -71,7 +71,7 @@ struct UpgradePlanResource: Resource {
       guard let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts) else {
         return .deferred(Self.apiUnavailable)
       }
-      let clusterState = try ClusterState.read(api.cluster, &facts)
+      let clusterState = try ClusterState.read(api.cluster, for: .apply, &facts)
       if case .refused(let diagnostic) = rollout.next { return .refused(diagnostic) }
       let processes = self.processes(rollout, &facts)
       let lints = UpgradeLints(
@@ -100,7 +100,7 @@ struct UpgradePlanResource: Resource {
     var hosts: [String: UpgradePlanSteps.Host] = [:]
     for member in members where facts.isReachable(member.host) {
       hosts[member.nodeName] = UpgradePlanSteps.Host(
-        node: api.cluster.node(member, role, at: plan.location),
+        node: api.cluster.node(member, role, at: plan.location, for: .apply),
         versionBeforeUpgrade: try facts.read(UpgradeVerification.fact, on: member.host),
         unit: processes[member.nodeName]?.selectedProcesses.first?.unit)
     }
@@ -130,7 +130,7 @@ struct UpgradePlanResource: Resource {
     var full: [(name: String, diagnostic: Diagnostic)] = []
     for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
     {
-      let node = api.cluster.node(member, role, at: plan.location)
+      let node = api.cluster.node(member, role, at: plan.location, for: .apply)
       if let error = try SettingChecks(node, &facts).restartError { return .refused(error) }
       let machine = try facts.read(MachineFacts.fact, on: member.host)
       if let diagnostic = node.diskError(to: .upgrade, on: machine) {
@@ -197,7 +197,7 @@ struct UpgradePlanResource: Resource {
   private func creationOutcome(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> ComparisonOutcome
   {
-    guard try ClusterState.read(api.cluster, &facts).isNew else {
+    guard try ClusterState.read(api.cluster, for: .apply, &facts).isNew else {
       return .deferred(
         Diagnostic(
           "cannot read the k3s versions of the nodes while the cluster is stopped",

@@ -26,7 +26,7 @@ struct UpgradeRollout: Sendable {
     guard let view = try facts.read(UpgradeObjects.fact, on: host) else { return nil }
     let evictions =
       spec.drainRespectsBudgets ? try facts.read(DisruptionBudgets.fact, on: host) : nil
-    let usesSQLite = try ClusterState.read(api.cluster, &facts).usesSQLite
+    let usesSQLite = try ClusterState.read(api.cluster, for: .apply, &facts).usesSQLite
     return UpgradeRollout(
       api.cluster, spec, release, view, evictions, from: host, usesSQLite: usesSQLite)
   }
@@ -191,7 +191,7 @@ extension UpgradeRollout {
       cluster.members(node.role).first { $0.nodeName == node.name }
       ?? K3sCluster.Member(host: HostName(node.name), address: node.name, nodeName: node.name)
     return NodeDrain(
-      node: cluster.node(member, node.role, at: plan.location), purpose: "upgrade",
+      node: cluster.node(member, node.role, at: plan.location, for: .apply), purpose: "upgrade",
       drain: plan.drain
     ).awaitingBlockingBudgets(budgets)
   }

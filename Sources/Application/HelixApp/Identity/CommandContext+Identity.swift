@@ -122,7 +122,7 @@ extension CommandContext {
     else { return }
     let cluster = try K3sCluster(evidence.spec, inventory: project.inventory, managed: [])
     var facts = FactReader(observation: evidence.observation, fingerprints: fingerprints)
-    guard let state = try? ClusterState.read(cluster, &facts) else { return }
+    guard let state = try? ClusterState.read(cluster, for: .apply, &facts) else { return }
     let lost: LostCluster? =
       state.isNew && project.request.newCluster != true
       ? LostCluster(project.inventory, evidence.observation) : nil

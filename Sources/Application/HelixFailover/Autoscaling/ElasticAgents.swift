@@ -17,7 +17,10 @@ struct StartElasticAgents: ClusterOperation {
       throw Diagnostics(group.target.mirrorRequiredError)
     }
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    return [ElasticAgents(group: group, api: ClusterAPI(cluster: cluster), mirror: mirror)]
+    return [
+      ElasticAgents(
+        group: group, api: ClusterAPI(cluster: cluster, operation: .apply), mirror: mirror)
+    ]
   }
 }
 
@@ -56,7 +59,7 @@ struct ElasticAgents: Resource {
     let artifacts = artifacts(&facts)
     let script = joinScript(
       try JoinScript.installs(of: artifacts, in: cluster, group: ElasticGroup.name, facts))
-    let version = try ClusterState.read(cluster, &facts).effectiveVersion
+    let version = try ClusterState.read(cluster, for: .apply, &facts).effectiveVersion
     let kubernetes = KubernetesAPI(server: server)
     // Create the autoscaler before the token. A later failover or failback deletes the token only if it finds the
     // autoscaler.
@@ -169,7 +172,9 @@ extension ElasticGroup {
     guard let spec = inventory.cluster, case .mirror(let mirror) = spec.k3s.artifacts,
       let cluster = try? K3sCluster(spec, inventory: inventory, managed: [])
     else { return nil }
-    return ElasticAgents(group: self, api: ClusterAPI(cluster: cluster), mirror: mirror)
-      .scriptSizeError(secrets)
+    return ElasticAgents(
+      group: self, api: ClusterAPI(cluster: cluster, operation: .apply), mirror: mirror
+    )
+    .scriptSizeError(secrets)
   }
 }

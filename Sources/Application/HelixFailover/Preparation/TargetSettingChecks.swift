@@ -55,7 +55,7 @@ struct TargetSettingChecks {
 
   private var name: String { target.name.value }
   private var location: SourceLocation { target.name.location }
-  private var nodes: [K3sNode] { cluster.nodes(at: location) }
+  private var nodes: [K3sNode] { cluster.nodes(at: location, for: .apply) }
 
   private func overrideRemedy(_ section: String, _ setting: String) -> Remedy {
     "add to the target in aws.yaml: k3s: { \(section): { \(setting) } }"
@@ -67,7 +67,7 @@ struct TargetSettingChecks {
 extension TargetSettingChecks {
   private var overriddenArgumentErrors: [Diagnostic] {
     var errors: [Diagnostic] = []
-    let primaryNodes = home.nodes(at: location)
+    let primaryNodes = home.nodes(at: location, for: .apply)
     for node in nodes + elasticNodes {
       guard let peer = primaryNodes.first(where: { $0.role == node.role }) ?? primaryNodes.first
       else { continue }
@@ -234,7 +234,8 @@ extension TargetSettingChecks {
   private var elasticNodes: [K3sNode] {
     guard target.autoscale != nil else { return [] }
     return [
-      cluster.node(.init(host: HostName(ElasticGroup.name), address: ""), .agent, at: location)
+      cluster.node(
+        .init(host: HostName(ElasticGroup.name), address: ""), .agent, at: location, for: .apply)
     ]
   }
 

@@ -133,7 +133,7 @@ extension SiteCheck {
         host: $0.host, bucket: bucket, cluster: spec.name.value, site: inventory.site,
         after: [ResourceAddress(host: $0.host, kind: K3sUnit.kind)],
         usesEnvironment: inventory.k3sEnvironment != nil,
-        cleanup: NetworkCleanup(cluster.node($0, .server, at: spec.name.location)))
+        cleanup: NetworkCleanup(cluster.node($0, .server, at: spec.name.location, for: .apply)))
     }
   }
 }

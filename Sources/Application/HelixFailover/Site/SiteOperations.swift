@@ -92,7 +92,7 @@ struct FenceSite: ClusterOperation {
       StoredGeneration(host: $0.host, generation: generation)
     }
     return generations
-      + cluster.nodes(at: spec.name.location).map {
+      + cluster.nodes(at: spec.name.location, for: .apply).map {
         K3sStop(host: $0.host, movedTo: movedTo, cleanup: NetworkCleanup($0))
       }
   }

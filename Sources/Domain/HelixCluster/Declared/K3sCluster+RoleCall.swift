@@ -3,7 +3,7 @@ package import HelixSpec
 
 extension K3sCluster {
   /// Returns the cluster nodes to which a role is applied, servers first.
-  package func nodes(of call: RoleCall, for operation: K3sOperation = .apply) -> [K3sNode] {
+  package func nodes(of call: RoleCall, for operation: K3sOperation) -> [K3sNode] {
     let hosts = Set(call.hosts)
     return nodes(at: call.location, for: operation).filter { hosts.contains($0.host) }
   }

@@ -93,14 +93,13 @@ package struct K3sCluster: Sendable {
 
   package func node(
     _ member: Member, _ role: K3sNodeRole, at location: SourceLocation,
-    for operation: K3sOperation = .apply
+    for operation: K3sOperation
   ) -> K3sNode {
     K3sNode(cluster: self, member: member, role: role, location: location, operation: operation)
   }
 
   /// The members as nodes, servers first.
-  package func nodes(at location: SourceLocation, for operation: K3sOperation = .apply) -> [K3sNode]
-  {
+  package func nodes(at location: SourceLocation, for operation: K3sOperation) -> [K3sNode] {
     K3sNodeRole.allCases.flatMap { role in
       members(role).map { node($0, role, at: location, for: operation) }
     }

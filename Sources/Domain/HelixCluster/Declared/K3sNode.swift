@@ -14,7 +14,7 @@ package final class K3sNode: Sendable {
 
   package init(
     cluster: K3sCluster, member: K3sCluster.Member, role: K3sNodeRole, location: SourceLocation,
-    operation: K3sOperation = .apply
+    operation: K3sOperation
   ) {
     self.cluster = cluster
     self.member = member

@@ -38,7 +38,8 @@ package struct NodeList: Sendable, Hashable {
 
   package static let fact = Fact<NodeList?>(
     "k3s-nodes", command: template, batchScript: NodeQuery.program,
-    redaction: SettingsRedaction.standard, parse: parse, summary: { $0.map(\.summary) ?? "no response" })
+    redaction: SettingsRedaction.standard, parse: parse,
+    summary: { $0.map(\.summary) ?? "no response" })
 
   /// A variant of the request that returns unredacted node arguments.
   ///

@@ -51,7 +51,8 @@ package struct InstalledUnit: Sendable, Hashable {
   /// Returns the unredacted variant of `fact`, used only by the `init` command to import secrets.
   package static func unredactedFact(_ role: K3sNodeRole) -> Fact<InstalledUnit> {
     Fact(
-      "k3s-unit-with-secrets", command: command(role), redaction: SettingsRedaction.disabled, parse: parse,
+      "k3s-unit-with-secrets", command: command(role), redaction: SettingsRedaction.disabled,
+      parse: parse,
       summary: { _ in "read" })
   }
 

@@ -39,7 +39,9 @@ struct RegistriesText {
       var value: String = String(line.dropLast { $0 == " " || $0 == "\t" || $0 == "\r" })
       let shown: String? = read(&value)
       if let shown { lines.append(shown) }
-      if shown?.contains(value) != true { hiddenValues.append(Self.outerQuotes.replaced(in: value)) }
+      if shown?.contains(value) != true {
+        hiddenValues.append(Self.outerQuotes.replaced(in: value))
+      }
     }
   }
 

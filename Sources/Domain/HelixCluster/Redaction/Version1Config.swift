@@ -24,7 +24,9 @@ struct Version1Config {
     var initial: [String] = named.filter { Self.firstWord(of: $0) != "server:" }
     let position: Int? = initial.firstIndex { Self.firstWord(of: $0) > "cluster-init" }
     initial.insert("cluster-init: true", at: position ?? initial.count)
-    return [named, initial].contains { digests.contains(shortDigest($0.map { "\($0)\n" }.joined())) }
+    return [named, initial].contains {
+      digests.contains(shortDigest($0.map { "\($0)\n" }.joined()))
+    }
   }
 
   private static func firstWord(of line: String) -> Substring {

@@ -10,7 +10,7 @@ package struct ClusterAPI: Sendable {
   package let cluster: K3sCluster
   private let operation: K3sOperation
 
-  package init(cluster: K3sCluster, operation: K3sOperation = .apply) {
+  package init(cluster: K3sCluster, operation: K3sOperation) {
     self.cluster = cluster
     self.operation = operation
   }

@@ -45,7 +45,7 @@ package struct ClusterState: Sendable {
 
   /// Returns the cluster state, which is cached and shared by all resources in all plays of a plan.
   package static func read(
-    _ cluster: K3sCluster, for operation: K3sOperation = .apply, _ facts: inout FactReader
+    _ cluster: K3sCluster, for operation: K3sOperation, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
     // Use separate cache keys. A restore needs the actual state, but installs k3s as if no data existed.
     let key = operation.startsFromSnapshot ? ResourceAddress(.cluster, kind: "restore") : nil

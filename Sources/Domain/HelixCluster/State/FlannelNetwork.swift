@@ -30,7 +30,7 @@ package struct FlannelNetwork: Sendable {
     guard followsDefaultRoute(cluster.agentSettings, in: cluster),
       Set(cluster.podNetworks.map(\.base.family)).count == 1
     else { return nil }
-    let network = try read(in: ClusterState.read(cluster, &facts), &facts)
+    let network = try read(in: ClusterState.read(cluster, for: .apply, &facts), &facts)
     return network.staysOnDefaultRoute ? nil : network.serverAddress
   }
 

@@ -14,7 +14,7 @@ package struct BeforeAllHook: Resource {
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let commands = cluster.rollout.beforeAll
     guard let server = clusterState.runningServers.first?.host,
       !commands.isEmpty || !cluster.rollout.afterAll.isEmpty
@@ -47,7 +47,7 @@ package struct AfterAllHook: Resource {
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let commands = cluster.rollout.afterAll
     let marked = clusterState.nodes.filter(\.value.hasPendingAfterAll).keys
     let isPending = !marked.isEmpty

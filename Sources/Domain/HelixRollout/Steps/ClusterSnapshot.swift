@@ -26,7 +26,7 @@ package struct ClusterSnapshot: Resource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let round = try UpgradeRound.read(cluster, &facts)
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let releases = cluster.managedServers.compactMap { round.changes[$0.host] }
     guard let from = releases.min() else {
       return .unchanged(reason: "no server changes its k3s version")

@@ -42,7 +42,7 @@ package struct UpgradeRound: Sendable {
   package static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> UpgradeRound {
-    try read(in: ClusterState.read(cluster, &facts), &facts)
+    try read(in: ClusterState.read(cluster, for: .apply, &facts), &facts)
   }
 
   package static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self {

@@ -18,7 +18,7 @@ package struct UpgradeWarnings {
   package static func read(
     _ cluster: K3sCluster, from: K3sVersion, to: K3sVersion, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Diagnostic] {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     var reports: [DeprecatedAPIs] = []
     let chart = ReleaseFeature.traefikChart40
     if from.minor != to.minor || chart.isIncludedIn(from) != chart.isIncludedIn(to) {

@@ -124,7 +124,9 @@ package struct Fact<Value: Sendable>: Sendable {
     parse: @escaping @Sendable (FactAnswer) throws(Diagnostic) -> Value,
     summary: @escaping @Sendable (Value) -> String
   ) {
-    request = FactRequest(id: FactID(id), command: command, batchScript: batchScript, setup: setup, redaction: redaction)
+    request = FactRequest(
+      id: FactID(id), command: command, batchScript: batchScript, setup: setup, redaction: redaction
+    )
     self.parse = parse
     self.summary = summary
   }

@@ -107,7 +107,9 @@ extension HeldLock {
   private nonisolated func keepRenewing(on server: HostName) async {
     var due: Duration = service.clock.now + Self.renewalInterval
     while !Task.isCancelled {
-      do { try await service.clock.sleep(for: max(.zero, due - service.clock.now)) } catch { return }
+      do { try await service.clock.sleep(for: max(.zero, due - service.clock.now)) } catch {
+        return
+      }
       due = service.clock.now + Self.renewalInterval
       await renew(on: server)
     }

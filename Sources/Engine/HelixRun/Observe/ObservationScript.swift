@@ -51,7 +51,9 @@ extension ObservationScript {
   /// If the output has reached the limit, the result has only some of the facts, and another script must read the rest.
   ///
   /// - Throws: A `Diagnostic` without a location if a frame is missing for another reason, or if no fact fits.
-  package func answers(in output: String, key: SecretValue) throws(Diagnostic) -> [FactID: FactAnswer] {
+  package func answers(in output: String, key: SecretValue) throws(Diagnostic) -> [FactID:
+    FactAnswer]
+  {
     let parsedOutput = ParsedFactOutput(output, nonce: nonce)
     if parsedOutput.markers.contains("has no sha256sum") { throw missingSHA256SumError }
     let isFull: Bool = output.utf8.count >= limit

@@ -115,7 +115,7 @@ extension UndeclaredVirtualIP {
         if let use = try reasonToKeep(of: value, by: member.host, role, &facts) { return use }
       }
     }
-    let nodes = try ClusterState.read(cluster, &facts).nodes
+    let nodes = try ClusterState.read(cluster, for: .apply, &facts).nodes
     guard !nodes.isEmpty else {
       return reasonToKeepIfUnsure("no server lists the nodes of the cluster")
     }

@@ -220,7 +220,7 @@ extension VirtualIP {
     let others: [String] = cluster.servers.flatMap { serverStates[$0.host]?.peers ?? [] }.uniqued()
       .filter { !declared.contains($0) && $0 != state.sourceAddress && $0 != ipAddress }
     guard !others.isEmpty else { return declared }
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     guard !clusterState.isNew else { return declared }
     // A stopped cluster lists no nodes. If a declared address is new too, the others are former addresses.
     let hasUndeclaredServer: Bool =

@@ -21,6 +21,7 @@ package struct AdminKubeconfig: ClusterOperation {
     var kubeconfig = ClusterKubeconfig(
       cluster: try K3sCluster(spec, inventory: inventory, managed: []),
       spec: KubeconfigSpec(path: Located(path, at: spec.name.location), merge: true),
+      operation: .apply,
       isRequested: true)
     kubeconfig.avoidsDownEndpoint = avoidsDownEndpoint
     return [kubeconfig]

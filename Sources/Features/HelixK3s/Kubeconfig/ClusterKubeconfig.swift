@@ -17,7 +17,7 @@ package struct ClusterKubeconfig: Resource {
   var avoidsDownEndpoint = false
 
   package init(
-    cluster: K3sCluster, spec: KubeconfigSpec, operation: K3sOperation = .apply,
+    cluster: K3sCluster, spec: KubeconfigSpec, operation: K3sOperation,
     isRequested: Bool = false
   ) {
     self.cluster = cluster
@@ -49,7 +49,7 @@ package struct ClusterKubeconfig: Resource {
 
   private var aliasCheck: CertificateNameCheck? {
     guard aliasRewrite != nil, let server = cluster.servers.first else { return nil }
-    return CertificateNameCheck(cluster.node(server, .server, at: spec.path.location))
+    return CertificateNameCheck(cluster.node(server, .server, at: spec.path.location, for: .apply))
   }
 
   private func serverFact(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
@@ -71,7 +71,7 @@ package struct ClusterKubeconfig: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let local = try facts.read(localFact, on: .controller)
     if isRequested { try requireInstalled(clusterState) }
     guard let rewrite, let source = sourceServer(clusterState) else {
@@ -106,7 +106,7 @@ package struct ClusterKubeconfig: Resource {
   package func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic)
     -> Goal?
   {
-    let isNewCluster: Bool = try ClusterState.read(cluster, &facts).isNew
+    let isNewCluster: Bool = try ClusterState.read(cluster, for: .apply, &facts).isNew
     guard case .apply = operation, case .change(let change) = outcome,
       change.action == .create || isNewCluster
     else {
@@ -135,7 +135,7 @@ package struct ClusterKubeconfig: Resource {
     let isAnotherServer = cluster.servers.contains {
       $0 != server && cluster.url($0) == rewrite.server
     }
-    let isEndpointServing = try ClusterState.read(cluster, &facts).isEndpointServing
+    let isEndpointServing = try ClusterState.read(cluster, for: .apply, &facts).isEndpointServing
     // A load balancer is kept, because this machine may have no other route to the server.
     let usesEndpoint = !isAnotherServer && (!cluster.usesVirtualIP || isEndpointServing)
     let direct = KubeconfigRewrite(server: cluster.url(server), name: rewrite.name)

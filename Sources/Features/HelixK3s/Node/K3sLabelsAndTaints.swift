@@ -33,7 +33,9 @@ struct K3sLabelsAndTaints: Resource {
 
   /// Returns a single fact that reads the labels and taints of every node in the cluster.
   static func fact(of cluster: K3sCluster) -> Fact<[String: LiveLabelsAndTaints]?> {
-    let wanted = cluster.nodes(at: cluster.version.location).map { ($0.name, Self.wanted($0)) }
+    let wanted = cluster.nodes(at: cluster.version.location, for: .apply).map {
+      ($0.name, Self.wanted($0))
+    }
     return LiveLabelsAndTaints.fact(Dictionary(wanted, uniquingKeysWith: { first, _ in first }))
   }
 
@@ -152,7 +154,8 @@ extension K3sLabelsAndTaints {
       runAfterService(update, on: server, in: &change)
       return change
     }
-    let index = node.cluster.nodes(at: node.location).prefix { $0.host != node.host }.count
+    let index = node.cluster.nodes(at: node.location, for: .apply).prefix { $0.host != node.host }
+      .count
     change.steps = [
       updateStep(update, on: server, wait: update.evictsPods ? Self.replacementTimeout : 0)
     ]

@@ -61,6 +61,6 @@ extension K3sCluster {
   /// The local kubeconfig, if it contains the address of a server instead of an endpoint.
   package var kubeconfigResources: [any Resource] {
     guard let kubeconfig, endpoint == nil else { return [] }
-    return [ClusterKubeconfig(cluster: self, spec: kubeconfig)]
+    return [ClusterKubeconfig(cluster: self, spec: kubeconfig, operation: .apply)]
   }
 }

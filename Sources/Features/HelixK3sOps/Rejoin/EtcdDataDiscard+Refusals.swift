@@ -18,8 +18,10 @@ extension EtcdDataDiscard {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     if let layout = clusterState.unsupportedLayout { return layout }
     if case .inconsistent(let diagnostic) = clusterState.status { return diagnostic }
-    let upgradeJobs = node.cluster.nodes(at: node.location).filter { $0.role == .server }
-      .compactMap(clusterState.runningUpgradeJobError)
+    let upgradeJobs = node.cluster.nodes(at: node.location, for: .apply).filter {
+      $0.role == .server
+    }
+    .compactMap(clusterState.runningUpgradeJobError)
     let refusals = [
       clusterState.nameMismatch(node.name), datastoreRefusal(state),
       clusterState.changeRefusal(to: .server), upgradeJobs.first, quorumRefusal(clusterState),

@@ -97,7 +97,7 @@ struct NodeRemoval: Resource {
   }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
-    try ClusterState.read(cluster, &facts).quorum
+    try ClusterState.read(cluster, for: .apply, &facts).quorum
   }
 
   func outcome(
@@ -119,7 +119,7 @@ struct NodeRemoval: Resource {
   private func outcome(
     _ state: K3sHostState?, _ failure: Diagnostic?, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     if let layout = clusterState.layoutRefusal(forRemovalOf: leavingNode, state) {
       return .refused(layout)
     }
@@ -205,7 +205,7 @@ struct NodeRemoval: Resource {
       leavingNode.inventoryNode
       ?? K3sNode(
         cluster: cluster, member: .init(host: leavingNode.host, address: name), role: .agent,
-        location: SourceLocation(file: name, line: 1, column: 1))
+        location: SourceLocation(file: name, line: 1, column: 1), operation: .apply)
     return NodeDrain(
       node: node, purpose: "removal",
       drain: cluster.upgrade?.plan(for: node.role).drain ?? UpgradeSpec.Drain())

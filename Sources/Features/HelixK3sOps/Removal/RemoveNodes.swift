@@ -22,7 +22,7 @@ package struct RemoveNodes: ClusterOperation {
     -> [any Resource]
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    let all = cluster.nodes(at: spec.name.location)
+    let all = cluster.nodes(at: spec.name.location, for: .apply)
     let nodeNames = names.map(spec.k3s.nodeName(forArgument:))
     let leaving = nodeNames.uniqued().map { name in
       LeavingNode(

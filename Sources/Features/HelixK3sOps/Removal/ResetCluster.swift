@@ -28,7 +28,7 @@ package struct ResetCluster: ClusterOperation {
     }
     let saved = snapshot.map { [$0.address] } ?? []
     let poolCheck = pools.emptinessCheck(of: cluster)
-    let nodes = cluster.nodes(at: spec.name.location)
+    let nodes = cluster.nodes(at: spec.name.location, for: .apply)
     // Agents are uninstalled first: without servers they would retry their connection forever.
     let agents = nodes.filter { $0.role == .agent }.map {
       Uninstallation(node: $0, after: saved + [poolCheck.address])

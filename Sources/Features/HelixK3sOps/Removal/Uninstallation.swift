@@ -39,7 +39,7 @@ struct Uninstallation: Resource {
     guard try facts.read(InstalledBinary.fact, on: host) != nil || state.hasK3s else {
       return .unchanged(reason: "k3s is not installed")
     }
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     if let layout = clusterState.unsupportedLayout(for: node.member, role, state) {
       return .refused(layout)
     }

@@ -29,7 +29,7 @@ struct QuorumRecovery: Resource {
   }
 
   func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
-    cluster.nodes(at: location).flatMap { NodeBinary.followUpFacts($0, &facts) }
+    cluster.nodes(at: location, for: .apply).flatMap { NodeBinary.followUpFacts($0, &facts) }
   }
 
   /// A fact that reads a server's etcd revision from the metrics, which are available even without quorum.
@@ -47,7 +47,7 @@ struct QuorumRecovery: Resource {
     }, summary: { _ in "etcd revision" })
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     guard clusterState.hasLostQuorum else {
       let declared = cluster.lostNodes.servers + cluster.lostNodes.agents
       let known = Set(declared.map(cluster.nodeName(of:)))

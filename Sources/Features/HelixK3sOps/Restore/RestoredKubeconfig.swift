@@ -13,7 +13,7 @@ struct RestoredKubeconfig: Resource {
   init?(after restore: SnapshotRestore) {
     guard let spec = restore.cluster.kubeconfig else { return nil }
     self.restore = restore
-    kubeconfig = ClusterKubeconfig(cluster: restore.cluster, spec: spec)
+    kubeconfig = ClusterKubeconfig(cluster: restore.cluster, spec: spec, operation: .apply)
   }
 
   var address: ResourceAddress { kubeconfig.address }

@@ -28,7 +28,7 @@ struct AuthorityRotation: Resource {
   static func startsNewRotation(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     guard clusterState.serversWithFormerCA.isEmpty else {
       // Start over if no server has the new CA. The earlier run created it but may not have stored it.
       return !clusterState.states.values.contains { $0.serverCA == clusterState.caHistory.last }
@@ -50,7 +50,7 @@ struct AuthorityRotation: Resource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     guard try Self.startsNewRotation(cluster, &facts) else {
       return .unchanged(
         reason: "the CA was rotated within the last hour, or nodes still need to load the new CA")

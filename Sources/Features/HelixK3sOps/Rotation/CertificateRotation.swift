@@ -18,7 +18,7 @@ struct CertificateRotation: Resource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     var old: [String] = []
     for member in cluster.members where facts.isReachable(member.host) {
       if try !facts.read(Self.recentlyRotatedFact, on: member.host) { old.append(member.nodeName) }

@@ -15,7 +15,7 @@ struct RotationChecks {
 
   /// Returns an error if any server is not running; otherwise returns the result of `conflictError`.
   func refusal(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let running = Set(clusterState.runningServers.map(\.host))
     let others = cluster.servers.filter { !running.contains($0.host) }
     guard others.isEmpty else {
@@ -33,7 +33,7 @@ struct RotationChecks {
   ///
   /// This is the only check for rotations that an unreachable server can complete later.
   func conflictError(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     if subject != .secretsKey, let diagnostic = clusterState.unfinishedSecretsKeyRotation {
       return diagnostic
     }

@@ -62,7 +62,7 @@ extension CertificateRotation {
 extension AuthorityRotation {
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     let incomplete = "The CA rotation is incomplete."
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let isResumed =
       !clusterState.serversWithFormerCA.isEmpty
       || !clusterState.agentsWithFormerCA(facts.observation).isEmpty

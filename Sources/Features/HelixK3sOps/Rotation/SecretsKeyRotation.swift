@@ -18,7 +18,7 @@ struct SecretsKeyRotation: Resource {
   var requiredFacts: [FactQuery] { SecretsKeyStage.requiredFacts(cluster) }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let stage = try SecretsKeyStage.read(cluster, &facts)
     let checks = RotationChecks(cluster: cluster, subject: .secretsKey)
     if stage.serversFailingToStart.isEmpty,
@@ -50,7 +50,7 @@ struct SecretsKeyRotation: Resource {
     if server == nil { change.warnings.append(keyLossWarning) }
     // The repair restarts these servers before the rollout could reinstall their binaries.
     for member in cluster.servers where stage.serversFailingToStart.contains(member.host) {
-      let node = cluster.node(member, .server, at: cluster.version.location)
+      let node = cluster.node(member, .server, at: cluster.version.location, for: .apply)
       if case .refused(let diagnostic) = try node.outcome(startingK3s: change, &facts) {
         return .refused(diagnostic)
       }
@@ -148,7 +148,7 @@ struct SecretsKeysMatch: Resource {
   var requiredFacts: [FactQuery] { SecretsKeyStage.requiredFacts(cluster) }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let restarts = cluster.servers.contains { facts.changing(ClusterState.service($0.host)) != nil }
     guard restarts, let server = clusterState.runningServers.first?.host else {
       return .unchanged(reason: "no server needs a restart")
@@ -211,7 +211,8 @@ extension SecretsKeyRotation {
       systemctl --no-block restart k3s.service
       """
     return hosts.map { host in
-      let node = cluster.node(.init(host: host, address: ""), .server, at: cluster.version.location)
+      let node = cluster.node(
+        .init(host: host, address: ""), .server, at: cluster.version.location, for: .apply)
       return step(
         "repair-\(host)", "reload the encryption keys from etcd on \(host)", on: host,
         [.run(script: moveKeysAside)] + HealthGate(node: node).localChecks.map { .wait($0) },

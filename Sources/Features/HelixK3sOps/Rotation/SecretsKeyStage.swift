@@ -61,7 +61,7 @@ struct SecretsKeyStage: Sendable {
   }
 
   private init(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic) {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     var servers: [(host: HostName, keys: String, changed: Int, isRestarted: Bool)] = []
     for server in cluster.servers where facts.isReachable(server.host) {
       let keys = try facts.read(Self.fact, on: server.host)

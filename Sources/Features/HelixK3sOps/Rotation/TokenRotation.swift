@@ -25,11 +25,11 @@ struct TokenRotation: Resource {
     K3sPaths.tokenHistory, id: "k3s-token-rotated", notAfter: K3sPaths.token)
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
-    try ClusterState.read(cluster, &facts).quorum
+    try ClusterState.read(cluster, for: .apply, &facts).quorum
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let token: TemplateText = "\(secret: try facts.fingerprints.trimmed(cluster.token))"
     let new = try facts.fingerprints.fingerprint(of: token)
     guard clusterState.server(withTokenOtherThan: new) != nil else {

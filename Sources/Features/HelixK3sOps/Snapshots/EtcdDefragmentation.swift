@@ -16,11 +16,11 @@ struct EtcdDefragmentation: Resource {
   }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
-    try ClusterState.read(cluster, &facts).quorum
+    try ClusterState.read(cluster, for: .apply, &facts).quorum
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     if let server = clusterState.sqliteServer?.node {
       return .refused(
         Diagnostic(
@@ -59,7 +59,7 @@ struct EtcdDefragmentation: Resource {
   private static func mebibyteText(_ bytes: Int) -> String { "\(bytes >> 20) MiB" }
 
   private func defragmentStep(_ server: K3sCluster.Member, isLast: Bool) -> Step {
-    let node = cluster.node(server, .server, at: location ?? cluster.version.location)
+    let node = cluster.node(server, .server, at: location ?? cluster.version.location, for: .apply)
     let healthy = HealthGate(node: node).etcdIsHealthy
     let script = renderScript(.etcdDefragment, ["is_last": isLast])
     return step(

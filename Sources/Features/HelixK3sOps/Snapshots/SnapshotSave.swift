@@ -21,7 +21,7 @@ struct SnapshotSave: Resource {
   var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: .apply, &facts)
     let server = clusterState.runningServers.first {
       clusterState.states[$0.host]?.datastore == .etcd
     }

@@ -14,7 +14,7 @@ package struct PublicPodNetwork {
   }
 
   package var error: Diagnostic? {
-    let nodes: [K3sNode] = cluster.nodes(at: cluster.version.location)
+    let nodes: [K3sNode] = cluster.nodes(at: cluster.version.location, for: .apply)
     guard cluster.serverSettings["flannel-backend"] == nil, nodes.count > 1 else { return nil }
     let exposed: [String] = nodes.filter { flannelAddress(of: $0)?.isPublic == true }.map(
       \.host.rawValue)

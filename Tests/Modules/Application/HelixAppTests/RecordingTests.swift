@@ -238,7 +238,8 @@ struct RecordingTests {
     let cluster = try K3sCaseCluster("server server-1 server")
     let api = ClusterAPI(
       cluster: try K3sCluster(
-        try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: []))
+        try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: []),
+      operation: .apply)
     let object = ClusterObject(
       api: api,
       manifest: ManifestObject(
@@ -278,7 +279,8 @@ struct RecordingTests {
     let k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let server = K3sNode(
-      cluster: k3s, member: k3s.servers[0], role: .server, location: cluster.placeholderLocation)
+      cluster: k3s, member: k3s.servers[0], role: .server, location: cluster.placeholderLocation,
+      operation: .apply)
     #expect(try host.run(.wait(HealthGate(node: server).etcdIsHealthy)).status == 0)
   }
 

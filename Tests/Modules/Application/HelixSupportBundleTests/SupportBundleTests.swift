@@ -245,6 +245,8 @@ struct SupportBundleTests {
       $0.replacing($1, with: root.path + $1)
     }
     let ran = try run(script: "PATH=\(root.path)/bin:$PATH\n\(relocated)")
-    return Observation(hosts: ["master-1": .answered(try script.answers(in: ran.output, key: SecretValue("key")))])
+    return Observation(hosts: [
+      "master-1": .answered(try script.answers(in: ran.output, key: SecretValue("key")))
+    ])
   }
 }

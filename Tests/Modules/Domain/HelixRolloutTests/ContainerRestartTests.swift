@@ -83,7 +83,7 @@ struct ContainerRestartTests {
   {
     let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent").inventory
     let cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
-    let node = cluster.node(cluster.agents[0], .agent, at: cluster.version.location)
+    let node = cluster.node(cluster.agents[0], .agent, at: cluster.version.location, for: .apply)
     let step = ContainerRestart(on: node, restoredAt: time, mayDefer: mayDefer)
       .step(StepID(node.address("test"), "test"))
     let script = try #require(step.instructions[1].script)

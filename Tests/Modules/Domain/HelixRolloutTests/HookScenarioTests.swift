@@ -25,7 +25,7 @@ struct HookScenarioTests {
     var facts = FactReader(observation: observation, fingerprints: PlainFingerprints())
     let step = try #require(
       spec.rollout.beforeAll.steps(
-        of: BeforeAllHook.address, in: cluster, ClusterState.read(cluster, &facts),
+        of: BeforeAllHook.address, in: cluster, ClusterState.read(cluster, for: .apply, &facts),
         server: "master-1", after: []
       ).first)
     #expect("\(step.instructions)".contains("https://192.0.2.10:6443") == usesEndpoint)

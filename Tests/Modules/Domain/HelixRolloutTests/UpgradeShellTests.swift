@@ -23,7 +23,8 @@ struct UpgradeShellTests {
     let k3s = try K3sCluster(spec, inventory: cluster.inventory, managed: [])
     return NodeDrain(
       node: K3sNode(
-        cluster: k3s, member: k3s.agents[0], role: .agent, location: cluster.placeholderLocation),
+        cluster: k3s, member: k3s.agents[0], role: .agent, location: cluster.placeholderLocation,
+        operation: .apply),
       purpose: "upgrade", drain: drain)
   }
 

@@ -25,7 +25,7 @@ struct SQLiteShellTests {
   }
 
   private var node: K3sNode {
-    cluster.node(cluster.servers[0], .server, at: cluster.version.location)
+    cluster.node(cluster.servers[0], .server, at: cluster.version.location, for: .apply)
   }
 
   private func save(isRunning: Bool = true) throws -> ProcessResult {

@@ -136,7 +136,8 @@ struct AgeSecretTests {
     let spec = try #require(cluster.inventory.cluster)
     let secret = ClusterAgeSecret(
       api: ClusterAPI(
-        cluster: try K3sCluster(spec, inventory: cluster.inventory, managed: ["master-1"])),
+        cluster: try K3sCluster(spec, inventory: cluster.inventory, managed: ["master-1"]),
+        operation: .apply),
       manifest: SecretManifest(
         namespace: api.namespace, name: "age",
         data: [.init(key: ClusterAgeSecret.dataKey, value: "\(secret: .ageIdentities)")],

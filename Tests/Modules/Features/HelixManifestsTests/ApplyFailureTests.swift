@@ -22,7 +22,7 @@ struct ApplyFailureTests {
     let inventory = try K3sCaseCluster("server master-1 server").inventory
     let cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
     let object = ClusterObject(
-      api: ClusterAPI(cluster: cluster), manifest: try WaitCase.manifest(type))
+      api: ClusterAPI(cluster: cluster, operation: .apply), manifest: try WaitCase.manifest(type))
     let live = try JSONReader.read(
       #"{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenDeleted":"Delete"}}}"#)
     let failure = ApplyFailure(

@@ -23,7 +23,7 @@ struct ClusterObjectShellTests {
     let cluster = try K3sCluster(
       try #require(inventory.inventory.cluster), inventory: inventory.inventory, managed: [])
     return ClusterObject(
-      api: ClusterAPI(cluster: cluster),
+      api: ClusterAPI(cluster: cluster, operation: .apply),
       manifest: ManifestObject(
         apiVersion: try #require(body["apiVersion"]?.text), kind: try #require(body["kind"]?.text),
         namespace: namespace, name: try #require(body["metadata"]?.mapping?["name"]?.text),

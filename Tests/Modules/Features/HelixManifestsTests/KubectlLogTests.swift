@@ -62,7 +62,8 @@ struct KubectlLogTests {
   func rejectedObject() throws {
     let inventory = try cluster().inventory
     let api = ClusterAPI(
-      cluster: try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: []))
+      cluster: try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: []),
+      operation: .apply)
     let object = ClusterObject(api: api, manifest: try WaitCase.manifest("v1 ConfigMap"))
     let message: String = "Warning: this version is already deprecated\nerror: denied"
     #expect(

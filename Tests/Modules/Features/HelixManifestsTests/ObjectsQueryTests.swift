@@ -37,7 +37,7 @@ struct ObjectsQueryTests {
       #"{"apiVersion":"\#(version)","kind":"\#(kind)","metadata":{"name":"\#(name)"\#(force)},"#
       + #""data":{"a":"it's \#(number)\\n\tlive"}}"#
     return ClusterObject(
-      api: ClusterAPI(cluster: cluster),
+      api: ClusterAPI(cluster: cluster, operation: .apply),
       manifest: ManifestObject(
         apiVersion: version, kind: kind,
         namespace: state == .namespaceMissing ? "gone" : "shop", name: name,

@@ -123,7 +123,7 @@ struct PruningShellTests {
     let cluster = try K3sCluster(
       try #require(try cluster.inventory.cluster), inventory: try cluster.inventory, managed: [])
     let record = AppliedObjectsConfigMap(
-      api: ClusterAPI(cluster: cluster), objects: [], prune: true, location: nil)
+      api: ClusterAPI(cluster: cluster, operation: .apply), objects: [], prune: true, location: nil)
     let removal = ObjectRemoval(
       record: record, object: try object(value), host: "master-1", after: [])
     return removal.scripts

@@ -64,7 +64,8 @@ struct UpgradeScriptTests {
     let cluster = try K3sCaseCluster("server server-1 server")
     let k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
-    let gate = HealthGate(node: k3s.node(k3s.servers[0], .server, at: cluster.placeholderLocation))
+    let gate = HealthGate(
+      node: k3s.node(k3s.servers[0], .server, at: cluster.placeholderLocation, for: .apply))
     let plan = try scripts(.server)
     for wait in [
       plan.untilUpgraded("server-1", within: 1), plan.untilDone("server-1"), gate.serverReady,

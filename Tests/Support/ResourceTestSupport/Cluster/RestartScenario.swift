@@ -44,7 +44,8 @@ struct RestartScenario {
     let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
     let cluster = try K3sCluster(
       try #require(inventory.inventory.cluster), inventory: inventory.inventory, managed: [])
-    node = cluster.node(cluster.members(role)[0], role, at: inventory.placeholderLocation)
+    node = cluster.node(
+      cluster.members(role)[0], role, at: inventory.placeholderLocation, for: .apply)
     for (path, text) in [
       Self.config: "old\n", "var/lib/rancher/k3s/agent/kubelet.kubeconfig": "kubeconfig",
       "uptime": "1000.00 0\n", "restarts": "0 1000\n", "journal": "",

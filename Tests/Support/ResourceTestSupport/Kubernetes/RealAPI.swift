@@ -49,7 +49,8 @@ struct RealAPI {
     cluster = try K3sCaseCluster("server master-1 server")
     let inventory = cluster.inventory
     api = ClusterAPI(
-      cluster: try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: []))
+      cluster: try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: []),
+      operation: .apply)
     try kubectl("create namespace \(namespace)")
   }
 
@@ -108,7 +109,8 @@ struct RealAPI {
     let script = ObservationScript(requests, nonce: randomNonce())
     let text = String(
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
-    let answers = try script.answers(in: server.perform(text, stopping: false).output, key: SecretValue("key"))
+    let answers = try script.answers(
+      in: server.perform(text, stopping: false).output, key: SecretValue("key"))
     observation.hosts["master-1"] = .answered(recorded.merging(answers) { $1 })
     return observation
   }

@@ -142,7 +142,9 @@ struct ObservationScriptTests {
     let text = String(decoding: script.text(key: key, now: 0).reveal(), as: UTF8.self)
       .replacing(ShellScript.environmentSetup, with: "PATH=/nonexistent")
     let output = try await LocalHost.shell.run(Command("sh -s", input: .text(text)))
-    let error = #expect(throws: Diagnostic.self) { try script.answers(in: output.output, key: SecretValue("key")) }
+    let error = #expect(throws: Diagnostic.self) {
+      try script.answers(in: output.output, key: SecretValue("key"))
+    }
     #expect(error?.summary == "sha256sum is not installed on the host")
   }
 
@@ -222,7 +224,9 @@ struct ObservationScriptTests {
     let whole = "\nn0nce begin 0\nA\nn0nce end 0 0\n\nn0nce begin 1\nB\nn0nce end 1 0\n"
     #expect(try script.answers(in: whole, key: SecretValue("key")).count == 2)
     let part = String(whole.prefix(Int(Double(whole.count) * share)))
-    let error = #expect(throws: Diagnostic.self) { try script.answers(in: part, key: SecretValue("key")) }
+    let error = #expect(throws: Diagnostic.self) {
+      try script.answers(in: part, key: SecretValue("key"))
+    }
     #expect(error?.summary.hasPrefix("the host returned only") == true)
   }
 }

@@ -16,7 +16,9 @@ struct ComponentArgumentsTests {
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let member = role == .server ? k3s.servers[0] : k3s.agents[0]
     return ComponentArguments(
-      K3sNode(cluster: k3s, member: member, role: role, location: cluster.placeholderLocation))
+      K3sNode(
+        cluster: k3s, member: member, role: role, location: cluster.placeholderLocation,
+        operation: .apply))
   }
 
   /// The contents of a fake k3s binary, with flag names concatenated as in a real Go binary.

@@ -40,7 +40,7 @@ struct K3sFilesTests {
   private func server(of declared: K3sCaseCluster) throws -> K3sNode {
     let inventory = declared.inventory
     let cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
-    return cluster.node(cluster.servers[0], .server, at: declared.placeholderLocation)
+    return cluster.node(cluster.servers[0], .server, at: declared.placeholderLocation, for: .apply)
   }
 
   /// Returns a running server, whose API server has the given arguments, and an agent.

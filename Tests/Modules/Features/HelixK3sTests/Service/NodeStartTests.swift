@@ -52,7 +52,8 @@ struct NodeStartTests {
     let scenario = try K3sCaseCluster("server master-1 server\nagent worker-1 agent\n\(settings)")
     let cluster = try K3sCluster(
       try #require(scenario.inventory.cluster), inventory: scenario.inventory, managed: [])
-    let node = cluster.node(cluster.members(role)[0], role, at: scenario.placeholderLocation)
+    let node = cluster.node(
+      cluster.members(role)[0], role, at: scenario.placeholderLocation, for: .apply)
     return try HealthGate(node: node).localChecks.allSatisfy { try host.run(.wait($0)).status == 0 }
   }
 

@@ -110,7 +110,8 @@ struct SELinuxLabelTests {
     let k3s = try K3sCluster(
       #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let restart = K3sRestart(
-      node: k3s.node(k3s.agents[0], .agent, at: cluster.placeholderLocation), service: "k3s-agent",
+      node: k3s.node(k3s.agents[0], .agent, at: cluster.placeholderLocation, for: .apply),
+      service: "k3s-agent",
       expectedVersion: nil,
       files: [Self.config, Self.binary].map { StagedFile(path: "/\($0)", fingerprint: "new") },
       canRollBack: true, watchSeconds: 0)
