@@ -3,7 +3,7 @@ import PackagePlugin
 
 /// Generates the Swift declarations of the files in a module's `Scripts` directory; see embed.awk.
 ///
-/// SwiftPM's `.embedInCode` cannot look up a file by name, so every caller would have to repeat its script's includes.
+/// SwiftPM's `.embedInCode` knows neither the inputs nor the includes of a script.
 @main
 struct EmbedScripts: BuildToolPlugin {
   func createBuildCommands(context: PluginContext, target: any Target) throws -> [Command] {

@@ -1,8 +1,8 @@
 # Prints the Swift declarations of the given files; Script.swift in HelixModel describes their format.
 # usage: awk -v imports='MODULE…' -f embed.awk FILE…
 #
-# Each include becomes a Swift reference, so the compiler rejects a library that is missing, or that belongs to a module
-# on which this one does not depend.
+# Each input becomes a parameter, and each include a Swift reference. The compiler thus rejects a missing input, and a
+# library that is missing or that belongs to a module on which this one does not depend.
 
 BEGIN {
   count = split(imports, module)
@@ -12,16 +12,26 @@ BEGIN {
 FNR == 1 {
   if (NR > 1) declare()
   file = FILENAME
-  text = libraries = parameters = arguments = ""
-  has_inputs = 0
-  split("", included)
+  source = text = lines = parameters = ""
 }
 
+{ source = source $0 "\n" }
+
+file !~ /[.](sh|awk)$/ || /^$/ || /^ *#( |$)/ { next }
+
+/^[A-Za-z0-9_]+=[$][{][A-Za-z0-9_]+[?][}]$/ {
+  name = substr($0, 1, index($0, "=") - 1)
+  label = name
+  sub(/^helix_/, "", label)
+  add("Script(variable: \"" name "\", " parameter(camel_case(tolower(label)), "any ScriptInput") ")")
+  next
+}
+
+$0 == "set -- \"$@\"" { add("Script(arguments: " parameter("arguments", "[String] = []") ")"); next }
+
+$1 == "." && $2 ~ /^[A-Za-z0-9_.-]+[.]sh$/ { include($2); next }
+
 { text = text $0 "\n" }
-
-/^[A-Za-z0-9_]+=[$][{][A-Za-z0-9_]+[?][}]$/ || $0 == "set -- \"$@\"" { has_inputs = 1 }
-
-$1 == "." && $2 ~ /^[A-Za-z0-9_.-]+[.]sh$/ { include($2) }
 
 END {
   declare()
@@ -30,47 +40,72 @@ END {
   exit has_errors
 }
 
-function include(library,   is_passed, name) {
-  is_passed = $0 == ". " library " # from the caller"
-  if (!is_passed && $0 != ". " library) {
+function include(library) {
+  if ($0 == ". " library) add("Script(ScriptLibrary." swift_name(library) ")")
+  else if ($0 == ". " library " # from the caller") add("Script(" parameter(swift_name(library), "ScriptLibrary") ")")
+  else {
     print file ":" FNR ": error: an include must be an unindented line of its own" >"/dev/stderr"
     has_errors = 1
   }
-  if (included[library]++) return
-  name = swift_name(library)
-  if (is_passed) {
-    parameters = append(parameters, name ": ScriptLibrary")
-    arguments = append(arguments, "\"" library "\": " name)
-  } else {
-    libraries = append(libraries, "\"" library "\": ScriptLibrary." name)
-  }
 }
 
-# A file is a constant, or a function of the libraries that its caller passes. A shell file without such libraries and
-# without inputs is also a complete library.
+# Declares a parameter and returns its name, which differs from the label because that may be a keyword.
+function parameter(label, type) {
+  parameters = append(parameters, label " line" FNR ": " type)
+  return "line" FNR
+}
+
+# Adds the pending text, and then the expression if there is one, to the lines of the script.
+function add(expression) {
+  if (text != "") lines = append(lines, "Script(" literal(text) ")")
+  text = ""
+  if (expression != "") lines = append(lines, expression)
+}
+
+# Swift drops the last line break of the text.
+function literal(text) { return "####\"\"\"\n" text "\"\"\"####" }
+
+# A script is a function of its parameters. Without any it is a constant, and a shell file is also a complete library.
 function declare(   name, value) {
-  name = swift_name(file)
-  value = "Script(####\"\"\"\n" text "\n\"\"\"####)"
-  if (libraries != "") value = value ".including([" libraries "])"
-  print "extension Script {"
-  if (parameters == "") {
-    print "static let `" name "`: Script = " value
-  } else {
-    print "private static let " name "File: Script = " value
-    print "static func `" name "`(" parameters ") -> Script { " name "File.including([" arguments "]) }"
+  name = "`" swift_name(file) "`"
+  if (parameters == "" && lines == "" && file !~ /[.]awk$/) declare_source(name)
+  if (file !~ /[.](sh|awk)$/) return
+  add("")
+  value = "Script(lines: [" lines "])"
+  if (parameters != "") {
+    print "extension Script { static func " name "(" parameters ") -> Script { " value " } }"
+    return
   }
-  print "}"
-  if (file ~ /[.]sh$/ && parameters == "" && !has_inputs) {
-    has_libraries = 1
-    print "extension ScriptLibrary { package static let `" name "` = ScriptLibrary(Script." name ") }"
+  print "extension Script { static let " name ": Script = " value " }"
+  if (file !~ /[.]sh$/) return
+  has_libraries = 1
+  print "extension ScriptLibrary { package static let " name " = ScriptLibrary(Script." name ") }"
+}
+
+# A file without inputs and includes is also available as it is. In a script, `@name@` is then a parameter.
+function declare_source(name,   rest, key, labels, values, seen) {
+  for (rest = source; file ~ /[.]sh$/ && match(rest, /@[a-z_]+@/); rest = substr(rest, RSTART + RLENGTH)) {
+    key = substr(rest, RSTART + 1, RLENGTH - 2)
+    if (seen[key]++) continue
+    labels = append(labels, camel_case(key) " " key "_: String")
+    values = append(values, "\"" key "\": " key "_")
+  }
+  if (labels == "") print "extension ScriptSource { static let " name " = ScriptSource(" literal(source "\n") ") }"
+  else {
+    print "extension ScriptSource { static func " name "(" labels ") -> ScriptSource {"
+    print "ScriptSource(" literal(source "\n") ", inputs: [" values "]) } }"
   }
 }
 
-# etcd-api.sh is `etcdAPI`, and redact.awk is `redactAwk`.
-function swift_name(path,   count, word, n, name) {
+# etcd-api.sh is `etcdAPI`, and crash-loop.awk is `crashLoopAwk`.
+function swift_name(path) {
   sub(/.*\//, "", path)
   sub(/[.]sh$/, "", path)
-  count = split(path, word, /[.-]/)
+  return camel_case(path)
+}
+
+function camel_case(text,   count, word, n, name) {
+  count = split(text, word, /[._-]/)
   name = word[1]
   for (n = 2; n <= count; n++) {
     if (word[n] ~ /^(api|ca|cli|dns|ecs|eks|ip|os|ssh|url)$/) name = name toupper(word[n])

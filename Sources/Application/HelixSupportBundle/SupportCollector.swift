@@ -92,7 +92,7 @@ package struct SupportCollector {
       uniqueKeysWithValues: hosts.map { ($0, JournalQuery(lines: Self.journalEntryLimit)) })
     for number in 1...Self.journalPageLimit where !queries.isEmpty {
       let pages = try await read(
-        queries.mapValues { [FactRequest(id: id, command: $0.script)] }, { _ in [:] })
+        queries.mapValues { [FactRequest(id: id, command: Script($0.script))] }, { _ in [:] })
       for host in hosts {
         guard let query = queries.removeValue(forKey: host) else { continue }
         let file = SupportBundle.file("journals", host, "log")

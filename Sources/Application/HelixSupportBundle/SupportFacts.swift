@@ -10,7 +10,7 @@ package enum SupportFacts {
   /// They are read only so that they can be redacted from the logs of all nodes.
   package static let credentials = Fact<[SecretValue]>(
     "k3s-credentials",
-    command: renderScript(.nodeCredentialsFact), redaction: SettingsRedaction.onlyCredentials,
+    command: .nodeCredentialsFact, redaction: SettingsRedaction.onlyCredentials,
     parse: parseCredentials, summary: { _ in "read" })
 
   /// The member list in JSON, as reported by the server's local etcd; nil if the server has no etcd.

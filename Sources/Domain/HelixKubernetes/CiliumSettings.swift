@@ -55,13 +55,13 @@ package struct CiliumSettings: Sendable {
 
   /// Defines `helix_list_cilium`.
   package static let library = ScriptLibrary(
-    .ciliumSettings,
-    ["helix_cilium_template": ObjectRow<ConfigColumn>.template + ObjectRow<AgentColumn>.template])
+    .ciliumSettings(
+      ciliumTemplate: ObjectRow<ConfigColumn>.template + ObjectRow<AgentColumn>.template))
 
   /// The settings as a server reads them; nil if Cilium is not installed, or the API does not respond.
   package static let fact = Fact<CiliumSettings?>(
     "cilium-settings",
-    command: "\(ScriptLibrary.kubectl)\n\(library)\nhelix_served && helix_list_cilium",
+    command: "\(library)\nhelix_served && helix_list_cilium",
     parse: { (answer) throws(Diagnostic) in CiliumSettings(answer.output) },
     summary: { $0?.usesNativeRouting == true ? "native routing" : "" })
 

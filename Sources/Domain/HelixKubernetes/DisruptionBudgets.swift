@@ -44,7 +44,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
 extension DisruptionBudgets {
   package static let fact = Fact<DisruptionBudgets?>(
     "k3s-evictions",
-    command: renderScript(.evictionsFact),
+    command: .evictionsFact,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
   /// The selector substring that identifies the budgets for Longhorn's instance manager pods.

@@ -19,7 +19,7 @@ package struct KubernetesAPI: Sendable {
 
   /// Returns a script that runs kubectl.
   package func script(_ arguments: [String]) -> String {
-    "\(kubectl)\nhelix_kubectl \(arguments.map(shellQuoted).joined(separator: " "))"
+    renderScript("\(kubectl)\nhelix_kubectl \(arguments.map(shellQuoted).joined(separator: " "))")
   }
 
   package func run(_ arguments: [String], titled title: String) -> Instruction {

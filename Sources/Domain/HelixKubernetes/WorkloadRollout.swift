@@ -27,5 +27,5 @@ package enum WorkloadRollout {
 extension ScriptLibrary {
   /// Defines `helix_workload_row`, `helix_read_workload` and `helix_is_rolled_out`.
   package static let workloadRollout: ScriptLibrary = ScriptLibrary(
-    .workloadRollout, ["helix_workload_row": WorkloadRollout.row])
+    .workloadRollout(workloadRow: WorkloadRollout.row))
 }

@@ -10,5 +10,5 @@ package enum PackageManager {
 extension ScriptLibrary {
   /// Shell functions that change a host's packages, plus the functions of `packageQuery`.
   package static let packageChange = ScriptLibrary(
-    .packageChange, ["helix_lock_timeout": PackageManager.lockTimeout])
+    .packageChange(lockTimeout: PackageManager.lockTimeout))
 }

@@ -1,142 +1,130 @@
-/// A file of a module's `Scripts` directory, which the plugin EmbedScripts declares as a constant.
+/// A POSIX shell script or an awk program, as a list of texts and the libraries between them.
 ///
-/// `etcd-api.sh` is `Script.etcdAPI`, so the product remains one binary. `renderScript` replaces whole lines instead of
-/// interpolating, so the file can be linted, and reads as the host receives it. Events and errors show a `run`
-/// instruction by its first comment, so run a file with `.run(titled:_:)`.
-package struct Script: Sendable {
-  fileprivate enum Part: Sendable {
-    /// One or more lines, without the last newline.
-    case text(String)
-    case input(String)
-    case library(String)
-    case arguments
-  }
-
-  /// The whole file, with its comments.
-  package let source: String
-  /// The file without its comments, split at the lines that `renderScript` replaces.
-  fileprivate let parts: [Part]
-  /// The included libraries, by file name.
-  fileprivate var libraries: [String: ScriptLibrary] = [:]
-
-  package init(_ source: String) {
-    self.source = source
-    var parts: [Part] = []
-    var lines: [String] = []
-    func endText() {
-      if !lines.isEmpty { parts.append(.text(lines.joined(separator: "\n"))) }
-      lines = []
-    }
-    for line in Array(source.utf8).split(separator: UInt8(ascii: "\n")) where !isComment(line) {
-      if let placeholder = placeholder(in: line) {
-        endText()
-        parts.append(placeholder)
-      } else {
-        lines.append(String(decoding: line, as: UTF8.self))
-      }
-    }
-    endText()
-    self.parts = parts
-  }
-
-  package func including(_ libraries: [String: ScriptLibrary]) -> Script {
-    var script = self
-    script.libraries.merge(libraries) { $1 }
-    return script
-  }
-}
-
-private let argumentsLine = #"set -- "$@""#
-
-/// Returns whether the line is a comment.
-///
-/// A `#!` line does not count, because scripts installed as files need it.
-private func isComment(_ line: ArraySlice<UInt8>) -> Bool {
-  let text = line.drop { $0 == UInt8(ascii: " ") }
-  return text.starts(with: "# ".utf8) || text.elementsEqual("#".utf8)
-}
-
-private func placeholder(in line: ArraySlice<UInt8>) -> Script.Part? {
-  if let name = inputName(in: line) { return .input(name) }
-  if let name = libraryName(in: line) { return .library(name) }
-  return line.elementsEqual(argumentsLine.utf8) ? .arguments : nil
-}
-
-private func inputName(in line: ArraySlice<UInt8>) -> String? {
-  guard line.last == UInt8(ascii: "}") else { return nil }
-  let name = String(decoding: line.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
-  return line.elementsEqual("\(name)=${\(name)?}".utf8) ? name : nil
-}
-
-private func libraryName(in line: ArraySlice<UInt8>) -> String? {
-  guard line.starts(with: ". ".utf8) else { return nil }
-  let name = String(decoding: line.dropFirst(2).prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self)
-  return name.hasSuffix(".sh") && isPlain(name, and: "-.") ? name : nil
-}
-
-// MARK: - Rendering
-
-/// Renders a POSIX shell script or an awk program.
-///
-/// The host receives the file with four kinds of unindented lines replaced:
+/// A short script is a string literal, which includes a library through interpolation. Any other is a file in a module's
+/// `Scripts` directory, for which the plugin EmbedScripts generates a constant or a function: `etcd-api.sh` is
+/// `Script.etcdAPI`. The file can be linted, because only whole unindented lines stand for something else:
 ///
 /// | line in the file | becomes |
 /// |---|---|
-/// | `name=${name?}` | `name=` and the quoted input |
-/// | `set -- "$@"` | `set --` and the quoted arguments |
-/// | `. library.sh` | the rendered library |
+/// | `node_name=${node_name?}` | the parameter `nodeName`, quoted; a prefix `helix_` is not part of the label |
+/// | `set -- "$@"` | the parameter `arguments`, quoted |
+/// | `. library.sh` | that library |
+/// | `. library.sh # from the caller` | the parameter `library` |
 /// | `# comment`, also indented | nothing |
 ///
 /// Comments are removed, so editing a comment does not change saved plans or the files on hosts. Comments and empty
 /// lines are also removed inside a here-document or a quoted string, so pass such text as an input. An awk program is
 /// an input too: `awk "$program"`. Secrets are never inputs; they reach a script through stdin.
 ///
-/// - Precondition: The script declares exactly the given inputs. A mismatch stops the program while it plans.
-package func renderScript(
-  _ script: Script, _ inputs: [String: any ScriptInput] = [:], arguments: [String] = []
-) -> String {
-  var unused = Set(inputs.keys)
-  if !arguments.isEmpty { unused.insert(argumentsLine) }
-  func take<Value>(_ name: String, from values: [String: Value]) -> Value? {
-    precondition(values[name] != nil, "a script needs \(name)")
-    unused.remove(name)
-    return values[name]
+/// Events and errors show a `run` instruction by its first comment, so run a file with `.run(titled:_:)`.
+package struct Script: Sendable, Hashable {
+  fileprivate enum Part: Sendable, Hashable {
+    case text(String)
+    case library(ScriptLibrary)
   }
-  var lines: [String] = []
-  for part in script.parts {
-    switch part {
-    case .text(let text): lines.append(text)
-    case .input(let name):
-      lines.append("\(name)=\(shellQuoted(take(name, from: inputs)?.scriptText ?? ""))")
-    case .library(let name): lines.append(take(name, from: script.libraries)?.description ?? "")
-    case .arguments:
-      unused.remove(argumentsLine)
-      lines.append((["set --"] + arguments.map(shellQuoted)).joined(separator: " "))
+
+  private let parts: [Part]
+
+  package init(_ text: String) { parts = [.text(text)] }
+
+  package init(_ library: ScriptLibrary) { parts = [.library(library)] }
+
+  package init(variable name: String, _ value: any ScriptInput) {
+    self.init("\(name)=\(shellQuoted(value.scriptText))")
+  }
+
+  package init(arguments: [String]) {
+    self.init((["set --"] + arguments.map(shellQuoted)).joined(separator: " "))
+  }
+
+  /// Joins scripts with line breaks.
+  package init(lines: [Script]) {
+    parts = Array(lines.map(\.parts).joined(separator: [.text("\n")]))
+  }
+
+  /// The text up to the first line break or library.
+  package var firstLine: Substring {
+    if case .text(let text) = parts.first { text.prefix { $0 != "\n" } } else { "" }
+  }
+
+  /// Returns the texts in order, with each library at its first use unless it is already `loaded`, and adds it there.
+  package func linked(loaded: inout [ScriptLibrary]) -> [String] {
+    var texts: [String] = []
+    for part in parts {
+      switch part {
+      case .text(let text): texts.append(text)
+      case .library(let library) where !loaded.contains(library):
+        loaded.append(library)
+        texts += library.script.linked(loaded: &loaded)
+      case .library: break
+      }
     }
-  }
-  precondition(unused.isEmpty, "a script does not declare \(unused.sorted())")
-  return lines.joined(separator: "\n")
-}
-
-/// A rendered library of shell functions.
-///
-/// Short inline scripts include a library through string interpolation.
-///
-/// A library without inputs needs no Swift code, and one with constant inputs is declared once in an extension of this
-/// type. If its inputs or file depend on the run, the script has the line `. library.sh # from the caller`, and the
-/// caller passes it, as in `.applyObject(object: manifest.library)`.
-///
-/// A library that calls `helix_kubectl` without including kubectl.sh leaves that to the script, which may need
-/// secret-kubectl.sh or eks-kubectl.sh instead.
-package struct ScriptLibrary: Sendable, CustomStringConvertible {
-  package let description: String
-
-  package init(
-    _ script: Script, _ inputs: [String: any ScriptInput] = [:], arguments: [String] = []
-  ) {
-    description = renderScript(script, inputs, arguments: arguments)
+    return texts
   }
 }
+
+/// Returns the text of a script, with each of its libraries once.
+package func renderScript(_ script: Script) -> String {
+  var loaded: [ScriptLibrary] = []
+  return script.linked(loaded: &loaded).joined()
+}
+
+/// A script that defines functions or variables, and runs only once however often it is included.
+///
+/// It includes the libraries that it calls. One without inputs needs no Swift code, and one with constant inputs is
+/// declared once in an extension of this type. If its inputs depend on the run, the caller passes it.
+package struct ScriptLibrary: Sendable, Hashable {
+  fileprivate let script: Script
+
+  package init(_ script: Script) { self.script = script }
+}
+
+/// The exact content of a file in a `Scripts` directory that is used as it is, such as a style sheet.
+package struct ScriptSource: Sendable {
+  package let text: String
+  /// The value for each `@name@` in a script that is installed on hosts.
+  package let inputs: [String: String]
+
+  package init(_ text: String, inputs: [String: String] = [:]) {
+    self.text = text
+    self.inputs = inputs
+  }
+}
+
+// MARK: - Literals
+
+extension Script: ExpressibleByStringInterpolation {
+  package struct StringInterpolation: StringInterpolationProtocol {
+    fileprivate var parts: [Part] = []
+
+    package init(literalCapacity: Int, interpolationCount: Int) {}
+
+    package mutating func appendLiteral(_ text: String) { parts.append(.text(text)) }
+    package mutating func appendInterpolation(_ script: Script) { parts += script.parts }
+    package mutating func appendInterpolation(_ library: ScriptLibrary) {
+      parts.append(.library(library))
+    }
+    package mutating func appendInterpolation(_ value: some Any) { parts.append(.text("\(value)")) }
+  }
+
+  package init(stringLiteral text: String) { self.init(text) }
+  package init(stringInterpolation: StringInterpolation) { parts = stringInterpolation.parts }
+}
+
+// A `String` could repeat a library. These are deprecated, because an unavailable overload would never be selected.
+extension DefaultStringInterpolation {
+  @available(*, deprecated, message: "make the literal a Script, or pass it to renderScript")
+  package mutating func appendInterpolation(_ script: Script) {
+    appendLiteral(renderScript(script))
+  }
+
+  @available(*, deprecated, message: "make the literal a Script, or pass it to renderScript")
+  package mutating func appendInterpolation(_ library: ScriptLibrary) {
+    appendLiteral(renderScript(Script(library)))
+  }
+}
+
+// MARK: - Inputs
 
 /// A value that a script takes as a variable.
 package protocol ScriptInput: Sendable {

@@ -31,12 +31,8 @@ struct NodeFiles: Sendable {
   static func fact(_ role: K3sNodeRole, _ directory: K3sDataDirectory) -> Fact<NodeFiles> {
     Fact<NodeFiles>(
       "k3s-node-files",
-      command: renderScript(
-        .nodeFilesFact,
-        [
-          "helix_server": role == .server ? directory.server : "",
-          "helix_plan_rows": ForeignUpgradePlans.jsonPath,
-        ]),
+      command: .nodeFilesFact(
+        server: role == .server ? directory.server : "", planRows: ForeignUpgradePlans.jsonPath),
       parse: parse, summary: { _ in "read" })
   }
 

@@ -53,22 +53,16 @@ struct AnsibleCommand: Sendable {
         + (play.source.includesLaterPlays ? "+" : "")
     }
     return ScriptLibrary(
-      .ansibleSetup,
-      [
-        "helix_roles": roles.joined(separator: " "),
-        "helix_modules": options.nativeModules.filter {
+      .ansibleSetup(
+        roles: roles.joined(separator: " "),
+        modules: options.nativeModules.filter {
           $0.contains(".") && !$0.hasPrefix("ansible.builtin.") && !$0.hasPrefix("ansible.legacy.")
-        }.joined(separator: " "),
-
-        "helix_plays": positions.joined(separator: " "),
-        "helix_servers": servers.map(\.rawValue).joined(separator: " "),
-        "helix_decryptions_py": Script.decryptionsPy.source,
-        "helix_disclosure_py": Script.disclosurePy.source,
-        "helix_pause_py": Script.pausePy.source,
-        "helix_report_py": Script.reportPy.source,
-        "helix_secrets_py": Script.secretsPy.source,
-        "helix_templates_py": Script.templatesPy.source,
-      ])
+        }.joined(separator: " "), plays: positions.joined(separator: " "),
+        servers: servers.map(\.rawValue).joined(separator: " "),
+        decryptionsPy: ScriptSource.decryptionsPy.text,
+        disclosurePy: ScriptSource.disclosurePy.text, pausePy: ScriptSource.pausePy.text,
+        reportPy: ScriptSource.reportPy.text, secretsPy: ScriptSource.secretsPy.text,
+        templatesPy: ScriptSource.templatesPy.text))
   }
 
   /// The indices of the playbooks that contain delegated plays.
@@ -121,15 +115,16 @@ extension AnsibleCommand {
 
   /// A script that runs Ansible's syntax check, and exits with its status.
   var syntaxCheck: String {
-    """
-    \(setupLibrary)
-    dir=$(mktemp -d)
-    trap 'rm -rf "$dir"' EXIT
-    helix_setup "$dir"
-    unset ANSIBLE_STDOUT_CALLBACK HELIX_PID
-    echo "folder $PWD"
-    ansible-playbook --syntax-check \(quotedArguments) 2>&1 || exit "$?"
-    """
+    renderScript(
+      """
+      \(setupLibrary)
+      dir=$(mktemp -d)
+      trap 'rm -rf "$dir"' EXIT
+      helix_setup "$dir"
+      unset ANSIBLE_STDOUT_CALLBACK HELIX_PID
+      echo "folder $PWD"
+      ansible-playbook --syntax-check \(quotedArguments) 2>&1 || exit "$?"
+      """)
   }
 }
 
@@ -137,7 +132,7 @@ extension AnsibleCommand {
 
 extension AnsibleCommand {
   private static func eventsLibrary(isLast: Bool) -> ScriptLibrary {
-    ScriptLibrary(.ansibleEvents, ["helix_is_last": isLast])
+    ScriptLibrary(.ansibleEvents(isLast: isLast))
   }
 
   /// Starts `ansible-playbook`, and streams its output until it pauses at a gate or exits.
@@ -146,8 +141,8 @@ extension AnsibleCommand {
       titled: "run ansible-playbook",
       renderScript(
         .ansibleStart(
-          ansibleSetup: setupLibrary, ansibleEvents: Self.eventsLibrary(isLast: isLast)),
-        arguments: arguments(without: hosts)))
+          arguments: arguments(without: hosts), ansibleSetup: setupLibrary,
+          ansibleEvents: Self.eventsLibrary(isLast: isLast))))
   }
 
   /// Resumes a paused `ansible-playbook` process, allowing it to stop a server.
@@ -156,6 +151,6 @@ extension AnsibleCommand {
   static func openGate(_ gate: String, isLast: Bool) -> Instruction {
     .run(
       titled: "continue ansible-playbook",
-      renderScript(.ansibleOpenGate(ansibleEvents: eventsLibrary(isLast: isLast)), ["gate": gate]))
+      renderScript(.ansibleOpenGate(gate: gate, ansibleEvents: eventsLibrary(isLast: isLast))))
   }
 }

@@ -116,21 +116,23 @@ package struct AnsiblePlays: Resource {
 
   private static let pendingRestartsPath = "/run/helix-infra-restarts"
   /// Records the restarts that are pending on a server before the play, so that `pendingRebootWait` ignores them.
-  private static let recordPendingRestartsScript = """
+  private static let recordPendingRestartsScript = renderScript(
+    """
     \(ScriptLibrary.pendingRestarts)
     helix_restarts >\(pendingRestartsPath)
-    """
+    """)
   /// Waits for any reboot scheduled by a task, for example with `shutdown -r +1` or `poll: 0`.
   private static let pendingRebootWait = Wait(
     "the host is up and no reboot is pending",
-    script: """
+    script: renderScript(
+      """
       \(ScriptLibrary.pendingRestarts)
       : >>\(pendingRestartsPath)
       helix_restarts | grep -vxFf \(pendingRestartsPath) && exit 1
       case $(systemctl is-system-running 2>/dev/null) in
       initializing | starting | stopping) exit 1 ;;
       esac
-      """, timeout: 1800, interval: 2)
+      """), timeout: 1800, interval: 2)
 
   /// Returns one resource for each task and host in the check's result.
   package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {

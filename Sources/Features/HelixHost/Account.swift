@@ -18,8 +18,9 @@ struct Account: Sendable {
   static let fact = Fact<Account>(
     "account",
     command:
-      ": inline\n"
-      + #"printf 'id '; id; printf 'umask '; umask; echo "invoker ${SUDO_USER-}${DOAS_USER-}""#,
+      Script(
+        ": inline\n"
+          + #"printf 'id '; id; printf 'umask '; umask; echo "invoker ${SUDO_USER-}${DOAS_USER-}""#),
     parse: parse,
     summary: {
       "uid \($0.user.number), groups \($0.groups.map(\.number).joined(separator: " ")),"

@@ -21,7 +21,7 @@ struct DirectoryContents: Sendable {
   static func fact(_ path: String) -> Fact<DirectoryContents> {
     Fact(
       "folder-contents:\(path)",
-      command: renderScript(.directoryContents, ["path": path]),
+      command: .directoryContents(path: path),
       parse: { answer throws(Diagnostic) in
         guard answer.status == 0 else {
           throw Diagnostic(

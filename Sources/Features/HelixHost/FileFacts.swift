@@ -69,6 +69,7 @@ extension Fact where Value == FileState {
     fact(
       "file", path, checksum: \.sha256,
       content: """
+        \(ScriptLibrary.checksums)
         sum=$(sha256sum <"$f") && echo "sha256 ${sum%% *}"
         [ "${sum%% *}" = '\(desired)' ] ||
         if [ "$helix_size" -le \(FileState.maxDiffBytes) ]; then echo; cat "$f"; fi
@@ -81,7 +82,10 @@ extension Fact where Value == FileState {
   package static func secretFile(_ path: String) -> Fact<FileState> {
     fact(
       "sealed-file", path, checksum: \.fingerprint,
-      content: #"sum=$(helix_fingerprint <"$f") && echo "fingerprint $sum""#)
+      content: """
+        \(ScriptLibrary.checksums)
+        sum=$(helix_fingerprint <"$f") && echo "fingerprint $sum"
+        """)
   }
 
   /// The state of a path, without a file's content.
@@ -95,11 +99,9 @@ extension Fact where Value == FileState {
   }
 
   /// Builds a fact that reads the state of a path.
-  ///
-  /// The command must mention sha256sum only if the fact needs a checksum (see `FactRequest.comparesFiles`).
   private static func fact(
     _ name: String, _ path: String, follows: Bool = false,
-    checksum: (@Sendable (FileState) -> String?)?, content: String
+    checksum: (@Sendable (FileState) -> String?)?, content: Script
   ) -> Fact<FileState> {
     Fact(
       "\(name):\(path)",

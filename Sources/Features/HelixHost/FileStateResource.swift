@@ -189,12 +189,10 @@ package struct FileStateResource: TaskResource, FileTask {
     }
     guard !fields.isEmpty else { return .unchanged(reason: "already in the desired state") }
     let script = renderScript(
-      .directoryState,
-      [
-        "path": path, "is_new": isNew, "owner": attributes.owner ?? "",
-        "group": attributes.group ?? "", "mode": attributes.permissions?.chmodArgument ?? "",
-        "recurses": changesContents, "mask": defaults.umaskDigits,
-      ])
+      .directoryState(
+        path: path, isNew: isNew, owner: attributes.owner ?? "", group: attributes.group ?? "",
+        mode: attributes.permissions?.chmodArgument ?? "", recurses: changesContents,
+        mask: defaults.umaskDigits))
     let title = isNew ? "create directory \(path)" : "set mode and owner of directory \(path)"
     return change(
       isNew ? .create : .update, fields: fields,

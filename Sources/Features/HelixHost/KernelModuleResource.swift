@@ -47,9 +47,7 @@ package struct KernelModuleResource: TaskResource {
   private var fact: Fact<ModuleState> {
     Fact(
       "kernel-module:\(name)",
-      command: renderScript(
-        .kernelModuleFact,
-        ["helix_name": name.replacing("-", with: "_"), "helix_pattern": moduleNameRegex]),
+      command: .kernelModuleFact(name: name.replacing("-", with: "_"), pattern: moduleNameRegex),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         return ModuleState(

@@ -169,7 +169,8 @@ extension PackageResource {
   private func markAsManual(_ automatic: [String], _ fields: [FieldChange]) -> ResourceChange {
     let list = automatic.joined(separator: " ")
     let title = "mark \(list) as manually installed"
-    let script = "\(ScriptLibrary.packageChange)\nhelix_apt_run apt-mark -qq manual \(list)"
+    let script = renderScript(
+      "\(ScriptLibrary.packageChange)\nhelix_apt_run apt-mark -qq manual \(list)")
     return ResourceChange(
       .update, fields: fields,
       reason: "package is marked as automatically installed, so apt could autoremove it",
@@ -188,11 +189,9 @@ extension PackageResource {
       arguments += names.filter { observed.packages[$0] != nil && !arguments.contains($0) }
     }
     return renderScript(
-      .packageInstall,
-      [
-        "max_age": maxListAge.map { String($0) } ?? "",
-        "allowed": conflicting.joined(separator: "\n"), "manual": names.joined(separator: " "),
-      ], arguments: arguments)
+      .packageInstall(
+        maxAge: maxListAge.map { String($0) } ?? "", allowed: conflicting.joined(separator: "\n"),
+        manual: names.joined(separator: " "), arguments: arguments))
   }
 }
 
@@ -232,10 +231,10 @@ extension PackageResource {
     }
     let list = pending.joined(separator: " ")
     let script = renderScript(
-      .packageRemove,
-      ["verb": state == .purged ? "purge" : "remove", "allowed": names.joined(separator: "\n")],
-      arguments: state == .purged
-        ? pending : packages.filter { pending.contains($0.name) }.map(\.specifier))
+      .packageRemove(
+        verb: state == .purged ? "purge" : "remove", allowed: names.joined(separator: "\n"),
+        arguments: state == .purged
+          ? pending : packages.filter { pending.contains($0.name) }.map(\.specifier)))
     let title = "remove \(list)"
     return .change(
       ResourceChange(

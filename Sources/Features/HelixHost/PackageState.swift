@@ -61,7 +61,7 @@ extension PackageState {
       }
     return Fact(
       "package:\(prefix)\(names)",
-      command: renderScript(.packageState, ["names": names, "state": state.rawValue]),
+      command: .packageState(names: names, state: state.rawValue),
       parse: { answer throws(Diagnostic) in try PackageState(answer, state) }, summary: \.summary
     )
   }

@@ -29,8 +29,7 @@ struct PathAccess: Sendable {
   static func fact(_ path: String, follows: Bool, includesContents: Bool) -> Fact<PathAccess> {
     Fact(
       "access\(follows ? "-followed" : "")\(includesContents ? "-below" : ""):\(path)",
-      command: renderScript(
-        .pathAccess, ["path": path, "follows": follows, "includes_contents": includesContents]),
+      command: .pathAccess(path: path, follows: follows, includesContents: includesContents),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard let parent = lines["parent"], let parentEntry = parseEntry(lines["parent-state"])

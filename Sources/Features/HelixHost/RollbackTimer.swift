@@ -29,29 +29,24 @@ struct RollbackTimer {
   init(suffix: String = "") {
     directory = "/var/lib/helix-infra/way-back\(suffix)"
     library = ScriptLibrary(
-      .guardTimer, ["timer_directory": directory, "timer_unit": "helix-way-back\(suffix)"])
+      .guardTimer(timerDirectory: directory, timerUnit: "helix-way-back\(suffix)"))
   }
 
   /// Returns a script that backs up a file and starts the timer; it does nothing without systemd.
   func startScript(toRestore path: String) -> String {
     let backup = Backup(path: path, directory: "\(directory)/written")
     return renderScript(
-      .guardFile(guardTimer: library),
-      [
-        "path": path, "backup": backup.directory, "seconds": rollbackDelaySeconds,
-        "rollback": rollbackScript([backup], nil),
-      ])
+      .guardFile(
+        path: path, backup: backup.directory, seconds: rollbackDelaySeconds,
+        rollback: rollbackScript([backup], nil), guardTimer: library))
   }
 
   /// Returns a script that starts the timer and then runs another script.
   func startScript(before change: String, _ backups: [Backup], _ rollback: Rollback) -> String {
     renderScript(
-      .guardChange(guardTimer: library),
-      [
-        "change": change, "seconds": rollbackDelaySeconds,
-        "rollback": rollbackScript(backups, rollback),
-        "rolled_back": BackgroundScript.rolledBackStatus,
-      ])
+      .guardChange(
+        seconds: rollbackDelaySeconds, change: change, rollback: rollbackScript(backups, rollback),
+        rolledBack: BackgroundScript.rolledBackStatus, guardTimer: library))
   }
 
   /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
@@ -68,8 +63,9 @@ struct RollbackTimer {
         BackgroundScript(
           "confirm the change and cancel the rollback timer on \(host)",
           script: renderScript(
-            .guardConfirm(guardTimer: library),
-            ["is_optional": isOptional, "rolled_back": BackgroundScript.rolledBackStatus]),
+            .guardConfirm(
+              isOptional: isOptional, rolledBack: BackgroundScript.rolledBackStatus,
+              guardTimer: library)),
           timeout: 120,
           failures: [
             BackgroundScript.rolledBackStatus: Diagnostic(
@@ -84,19 +80,17 @@ struct RollbackTimer {
   }
 
   private func rollbackScript(_ backups: [Backup], _ rollback: Rollback?) -> String {
-    var inputs = ["unit": "", "commands": "", "parameter": "", "value": ""]
+    var (unit, commands, parameter, value) = ("", [String](), "", "")
     switch rollback {
-    case .unit(let unit, let commands):
-      inputs["unit"] = unit
-      inputs["commands"] = commands.joined(separator: "\n")
-    case .parameter(let file, let value):
-      inputs["parameter"] = file
-      inputs["value"] = value
+    case .unit(let name, let lines): (unit, commands) = (name, lines)
+    case .parameter(let file, let text): (parameter, value) = (file, text)
     case nil: break
     }
     let script = renderScript(
-      .guardRollback(guardTimer: library), inputs,
-      arguments: backups.flatMap { [$0.directory, $0.path] })
+      .guardRollback(
+        arguments: backups.flatMap { [$0.directory, $0.path] }, unit: unit,
+        commands: commands.joined(separator: "\n"), parameter: parameter, value: value,
+        guardTimer: library))
     return "#!/bin/sh\n# Takes back what has cut this host off; \(GeneratedFile.marker)\n\(script)"
   }
 }

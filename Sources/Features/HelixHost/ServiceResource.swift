@@ -281,12 +281,10 @@ package struct ServiceResource: TaskResource {
     if refreshes, let refresh { verbs.append(refresh.rawValue) }
     let starts = mustRun == true && (refreshes || unmet.contains { $0.verb == "start" })
     return renderScript(
-      .serviceState,
-      [
-        "unit": systemctlUnitName(observed), "verbs": verbs.joined(separator: " "),
-        "reloads_systemd": reloadsSystemd, "is_new": observed.isMissing && mustBeMasked != true,
-        "checks_start": starts, "stamp": UnitState.oneshotMarkerPath(of: unit),
-      ])
+      .serviceState(
+        unit: systemctlUnitName(observed), verbs: verbs.joined(separator: " "),
+        reloadsSystemd: reloadsSystemd, isNew: observed.isMissing && mustBeMasked != true,
+        checksStart: starts, stamp: UnitState.oneshotMarkerPath(of: unit)))
   }
 
   /// Returns the unit's settings in the order in which they are applied.

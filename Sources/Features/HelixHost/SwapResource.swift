@@ -107,7 +107,7 @@ package struct SwapResource: TaskResource {
   /// The swapped-out pages must fit into memory, and reading them back may take minutes.
   private func script(for swap: Swap) -> String {
     renderScript(
-      .swapOff, ["is_active": !swap.activeAreas.isEmpty, "is_listed": !swap.fstabEntries.isEmpty])
+      .swapOff(isActive: !swap.activeAreas.isEmpty, isListed: !swap.fstabEntries.isEmpty))
   }
 
   private static func description(_ names: [String]) -> String? {

@@ -73,7 +73,7 @@ package struct SysctlResource: TaskResource {
   }
 
   private static let awkProgram = shellQuoted(renderScript(.sysctlParameterAwk))
-  private static let factScript = renderScript(.sysctlFacts)
+  private static let factScript: Script = .sysctlFacts
 
   private var fact: Fact<Setting> {
     Fact(
@@ -190,11 +190,12 @@ package struct SysctlResource: TaskResource {
   /// Returns a script that sets the parameter in the file, or removes the parameter if `value` is nil.
   private func editScript(to value: String?) -> String {
     let action = value.map { "set line=\(shellQuoted("\(writtenName)=\($0)"))" } ?? "remove"
-    return """
+    return renderScript(
+      """
       \(ScriptLibrary.rewriteFile)
       export key=\(shellQuoted(key.path)) action=\(action)
       helix_rewrite \(shellQuoted(file)) awk \(Self.awkProgram)
-      """
+      """)
   }
 }
 

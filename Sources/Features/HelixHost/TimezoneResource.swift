@@ -92,13 +92,14 @@ package struct TimezoneResource: TaskResource {
 
       """
     // Only older Debian versions use /etc/timezone, so it is updated but never created.
-    let script = """
+    let script = renderScript(
+      """
       \(ScriptLibrary.selinuxLabel)
       ln -sfn ..\(file) /etc/.localtime.helix
       helix_keep_label /etc/.localtime.helix /etc/localtime
       mv -fT /etc/.localtime.helix /etc/localtime
       if [ -f /etc/timezone ]; then echo \(zone) >/etc/timezone; fi
-      """
+      """)
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("zone", before: observed.current, after: zone)],

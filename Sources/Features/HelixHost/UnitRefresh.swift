@@ -15,9 +15,8 @@ enum UnitRefresh: String {
     let stamp = UnitState.oneshotMarkerPath(of: unit)
     return Fact(
       "unit-files:\(rawValue) \(unit) \(files.joined(separator: " "))",
-      command: renderScript(
-        .serviceFilesFact, ["helix_name": unit, "helix_property": timestampProperty],
-        arguments: [stamp] + files),
+      command: .serviceFilesFact(
+        name: unit, property: timestampProperty, arguments: [stamp] + files),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         let time = lines["loaded"].flatMap { $0 == "n/a" ? nil : $0 }

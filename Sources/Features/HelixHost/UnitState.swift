@@ -50,8 +50,7 @@ extension UnitState {
   static func fact(of unit: String, checksDefinition: Bool) -> Fact<UnitState> {
     Fact(
       "unit:\(unit)",
-      command: renderScript(
-        .serviceFact, ["helix_name": unit, "helix_stamp": oneshotMarkerPath(of: unit)]),
+      command: .serviceFact(name: unit, stamp: oneshotMarkerPath(of: unit)),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard let load = lines["LoadState"] else {

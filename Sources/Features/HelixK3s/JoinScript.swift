@@ -168,7 +168,7 @@ package struct JoinScript {
     let writes =
       files.map { writeCommand($0.path, $0.mode, $0.content) }
       + declaredFiles.map(writeCommand(for:))
-    let flannel = flannelPeer.map { [renderScript(.joinFlannel, ["peer": $0])] }
+    let flannel = flannelPeer.map { [renderScript(.joinFlannel(peer: $0))] }
     let start =
       ((flannel ?? []) + setup.scripts).map { "(\n\($0)\n)" }
       + [ServiceSteps.startScript("\(K3sNodeRole.agent.service).service")]
@@ -192,11 +192,11 @@ package struct JoinScript {
   /// The main part of the script, which differs between groups only in its inputs.
   var program: String {
     renderScript(
-      .joinMachine(identity: group.identity),
-      [
-        "cluster": cluster.name, "server": startsVPN ? "" : server, "server_host": serverAddress,
-        "sets_node_ip": setsNodeIP,
-      ], arguments: installs.flatMap { [url(of: $0.artifact), $0.path, $0.sha256, $0.mode] })
+      .joinMachine(
+        cluster: cluster.name, server: startsVPN ? "" : server, serverHost: serverAddress,
+        setsNodeIP: setsNodeIP,
+        arguments: installs.flatMap { [url(of: $0.artifact), $0.path, $0.sha256, $0.mode] },
+        identity: group.identity))
   }
 
   /// Whether the script sets `node-ip`.

@@ -135,13 +135,14 @@ package struct AutoscalerService: Resource {
     .wait(
       Wait(
         "helix-autoscaler is healthy",
-        script: """
+        script: renderScript(
+          """
           \(ScriptLibrary.http)
           helix_http 127.0.0.1 8087 /healthz || {
             journalctl -u \(Self.unit) -n 5 --no-pager -o cat
             exit 1
           }
-          """, timeout: 30))
+          """), timeout: 30))
   }
 }
 
@@ -181,7 +182,8 @@ extension AutoscalerService {
   /// The script that uninstalls the service.
   ///
   /// If the Kubernetes API is reachable, the script deletes cluster-autoscaler first.
-  fileprivate static let removalScript = """
+  fileprivate static let removalScript = renderScript(
+    """
     # remove helix-autoscaler, and cluster-autoscaler with it
     \(ScriptLibrary.kubectl)
     if helix_served; then
@@ -192,7 +194,7 @@ extension AutoscalerService {
     systemctl disable --quiet --now \(socket) \(unit) 2>/dev/null || :
     rm -rf \(directory) \(binary) \(units.map(\.path).joined(separator: " "))
     systemctl daemon-reload
-    """
+    """)
 
   /// The socket and service units.
   ///

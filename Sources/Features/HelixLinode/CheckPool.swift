@@ -133,7 +133,7 @@ private struct PoolCheckRemoval: Resource {
     // The node goes first, because no pool grows while a node has no machine.
     let node = step(
       "node", "delete node \(machine), on \(launch.server)", on: launch.server,
-      run: renderScript(.deleteCheckNode, ["machine": machine]))
+      run: renderScript(.deleteCheckNode(machine: machine)))
     let discard = LinodeChange.discard(launch.creation, only: TemplateText(machine))
     var instance = step(
       "instance", discard.summary, on: .controller, [.linode(discard)], timeout: 300)

@@ -22,6 +22,7 @@ struct InstalledAutoscaler: Sendable, Hashable {
     return Fact<InstalledAutoscaler>(
       "autoscaler",
       command: """
+        \(ScriptLibrary.checksums)
         for helix_file in \(files.joined(separator: " ")); do
           [ ! -f "$helix_file" ] ||
             printf 'file %s %s\\n' "$helix_file" "$(helix_fingerprint <"$helix_file")"

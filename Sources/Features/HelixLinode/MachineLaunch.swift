@@ -61,7 +61,8 @@ package struct MachineLaunch: Sendable {
   func joinStep(resuming pool: String, undo: [Instruction]) -> Step {
     let wait = Wait(
       "\(names.joined(separator: ", ")) \(names.count == 1 ? "is" : "are") ready",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         for node in \(quotedNames); do
           case $(helix_kubectl get node "$node" \\
@@ -71,7 +72,8 @@ package struct MachineLaunch: Sendable {
           *) echo "$node has not joined"; exit 1 ;;
           esac
         done
-        """, timeout: PoolState.joinTimeout, interval: 3, diagnosis: Self.diagnosis.name, of: names)
+        """), timeout: PoolState.joinTimeout, interval: 3, diagnosis: Self.diagnosis.name, of: names
+    )
     let reset = Instruction.run(
       titled: "reset the failed joins of pool \(pool)", PoolRecord.successfulJoinScript(pool: pool))
     return Step(
@@ -82,7 +84,8 @@ package struct MachineLaunch: Sendable {
   /// The instructions that count the machines without a node as failed joins, and delete them.
   var unjoinedMachineRemoval: [Instruction] {
     // Without the label, the value could be empty, and the names would be redacted in errors.
-    let list = """
+    let list = renderScript(
+      """
       # list the machines that have no node
       \(ScriptLibrary.kubectl)
       machines=unjoined:
@@ -91,7 +94,7 @@ package struct MachineLaunch: Sendable {
         [ -n "$node" ] || machines="$machines $machine"
       done
       echo "$machines"
-      """
+      """)
     let unjoined: TemplateText = "\(learned: Self.unjoinedMachines)"
     return [
       .learn(Self.unjoinedMachines, script: list), countFailedJoins(of: unjoined),
@@ -110,7 +113,8 @@ package struct MachineLaunch: Sendable {
   /// k3s stores a node's password at its first authenticated request (k3s pkg/nodepassword).
   package static let diagnosis = TimeoutDiagnosis(
     name: "linode-join",
-    script: """
+    script: renderScript(
+      """
       \(ScriptLibrary.kubectl)
       for node in "$@"; do
         password=$(helix_kubectl -n kube-system get secret "$node.node-password.k3s" \\
@@ -120,7 +124,7 @@ package struct MachineLaunch: Sendable {
         else helix_kubectl get node "$node" \\
           -o jsonpath='{.metadata.name}: {.status.conditions[?(@.type=="Ready")].message}{"\\n"}'; fi
       done
-      """,
+      """),
     knownErrors: [
       TimeoutDiagnosis.KnownError(
         "no request from", cause: "no server has accepted a request from a new instance",

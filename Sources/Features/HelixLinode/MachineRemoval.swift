@@ -35,7 +35,7 @@ struct MachineRemoval {
     guard let volumes else { return [] }
     let planned = volumes.entries.filter { $0.mayHaveData(on: machine.name) }.map(\.volume.name)
     let script = renderScript(
-      .checkNewVolumes, ["node": machine.name, "planned": planned.joined(separator: " ")])
+      .checkNewVolumes(node: machine.name, planned: planned.joined(separator: " ")))
     return [.run(titled: "check that \(machine.name) has no new volume", script)]
   }
 

@@ -29,18 +29,21 @@ struct PodNetworkTest {
 
   func steps(after join: StepID) -> [Step] {
     let registry = settings["system-default-registry"]?.texts.last.map { "\($0)/" } ?? ""
-    let inputs = ["machine": machine, "image": registry + Self.image]
     let start = step(
       "pods", "start a test pod on every node", after: [join],
-      [.run(script: renderScript(.startCheckPods, inputs)), podsRun(on: machine)])
+      [
+        .run(script: renderScript(.startCheckPods(machine: machine, image: registry + Self.image))),
+        podsRun(on: machine),
+      ])
     let traffic = peers.map { trafficStep(with: $0, after: start.id) }
     // DNS comes last, because it also fails without pod traffic.
     let dns = step("dns", "test cluster DNS", after: [start.id] + traffic.map(\.id), [dnsAnswers])
     let tests = [start] + traffic + [dns]
-    let deletion = """
+    let deletion = renderScript(
+      """
       \(ScriptLibrary.kubectl)
       helix_kubectl -n kube-system delete daemonset \(machine) --ignore-not-found
-      """
+      """)
     var stop = step("delete-pods", "delete the test pods", after: [], [.run(script: deletion)])
     stop.follows = tests.map(\.id)
     return tests + [stop]
@@ -76,9 +79,11 @@ struct PodNetworkTest {
     until condition: String, test: String, with peer: String, timeout: Int = 60, remedy: Remedy
   ) -> Instruction {
     let domain = settings["cluster-domain"]?.texts.last ?? "cluster.local"
-    let inputs = ["machine": machine, "peer": peer, "test": test, "domain": domain]
     var wait = Wait(
-      condition, script: renderScript(.testCheckPods, inputs), timeout: timeout, interval: 3)
+      condition,
+      script: renderScript(
+        .testCheckPods(machine: machine, peer: peer, test: test, domain: domain)), timeout: timeout,
+      interval: 3)
     wait.remedy = remedy
     return .wait(wait)
   }

@@ -85,7 +85,7 @@ struct FirewallState: Sendable, Hashable {
   /// The fact's value is nil if the firewall does not exist.
   static func fact(_ label: String) -> Fact<FirewallState?> {
     Fact<FirewallState?>(
-      "linode-firewall:\(label)", command: LinodeQuery.firewall(label).description,
+      "linode-firewall:\(label)", command: Script(LinodeQuery.firewall(label).description),
       parse: { (answer) throws(Diagnostic) in
         guard let found = try JSONReader.read(answer.output).mapping else { return nil }
         return FirewallState(

@@ -21,7 +21,8 @@ struct PoolMachines: Sendable, Hashable {
   static func fact(cluster: String, pools: [String]) -> Fact<PoolMachines> {
     Fact<PoolMachines>(
       "linode-machines",
-      command: LinodeQuery.machines(cluster: cluster, pools: pools).description, parse: parse,
+      command: Script(LinodeQuery.machines(cluster: cluster, pools: pools).description),
+      parse: parse,
       summary: { all in
         all.machines.map { "\($0.name) \($0.status)" }.joined(separator: ", ")
       })
@@ -44,7 +45,7 @@ extension LinodeType {
   static func fact(_ type: String, region: String) -> Fact<LinodeType> {
     Fact<LinodeType>(
       "linode-type:\(type):\(region)",
-      command: LinodeQuery.type(type, region: region).description,
+      command: Script(LinodeQuery.type(type, region: region).description),
       parse: { (answer) throws(Diagnostic) in
         guard let found = LinodeType(try JSONReader.read(answer.output)) else {
           throw Diagnostic("cannot parse the details of Linode type \(type)")

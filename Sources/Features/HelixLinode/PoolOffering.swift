@@ -8,7 +8,7 @@ extension LinodePool {
   var regionFact: Fact<Bool> {
     let id = pool.region.value
     return Fact<Bool>(
-      "linode-region:\(id)", command: LinodeQuery.region(id).description,
+      "linode-region:\(id)", command: Script(LinodeQuery.region(id).description),
       parse: { (answer) throws(Diagnostic) in
         try JSONReader.read(answer.output).mapping?["exists"]?.value != .bool(false)
       }, summary: { $0 ? "exists" : "unknown" })
@@ -17,7 +17,7 @@ extension LinodePool {
   var imageFact: Fact<LinodeImageSupport> {
     let id = pool.image.value
     return Fact<LinodeImageSupport>(
-      "linode-image:\(id)", command: LinodeQuery.image(id).description,
+      "linode-image:\(id)", command: Script(LinodeQuery.image(id).description),
       parse: { (answer) throws(Diagnostic) in
         let text = try JSONReader.read(answer.output).mapping?["support"]?.text
         guard let support = LinodeImageSupport(rawValue: text ?? "") else {

@@ -8,7 +8,7 @@ extension PoolRecord {
   /// The fact that reads the record on a server; its value is nil if the API does not respond.
   package static let fact = Fact<PoolRecord?>(
     "linode-pool-record",
-    command: renderScript(.poolRecordFact, ["name": name]),
+    command: .poolRecordFact(name: name),
     parse: { (answer) throws(Diagnostic) in
       guard let list = FactLines(answer.output)["record"],
         let configMaps = try JSONReader.read(list).mapping?["items"]?.list

@@ -136,7 +136,8 @@ private struct PoolSteps {
     guard !nodes.isEmpty else { return [] }
     let wait = Wait(
       "\(nodes.joined(separator: ", ")) \(nodes.count == 1 ? "is" : "are") marked as unreachable",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         for node in \(nodes.map(shellQuoted).joined(separator: " ")); do
           ready=$(helix_kubectl get node "$node" --ignore-not-found \\
@@ -147,7 +148,7 @@ private struct PoolSteps {
             exit 1 ;;
           esac
         done
-        """, timeout: 180, interval: 3)
+        """), timeout: 180, interval: 3)
     return [
       Step(
         stepID("confirm"), title: "wait until \(wait.condition), on \(server)", on: server,

@@ -51,5 +51,5 @@ enum MetadataRules {
       content: TemplateText("[Service]\nExecStartPre=\(script)\n")),
   ]
 
-  static let text = Script.blockMetadata.source
+  static let text = ScriptSource.blockMetadata.text
 }

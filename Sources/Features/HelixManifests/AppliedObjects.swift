@@ -301,10 +301,11 @@ struct AppliedObjectsConfigMap: Resource {
       + #""namespace":"\#(AppliedObjects.namespace)"},"data":{\#(data.joined(separator: ","))}}"#
     return StdinScript(
       "record the applied objects",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         helix_kubectl apply --server-side --force-conflicts --field-manager=\(LiveObject.manager) -f -
-        """,
+        """),
       input: TemplateText(json + "\n"))
   }
 }

@@ -100,14 +100,11 @@ extension ChartRollout {
   package static let diagnosis = TimeoutDiagnosis(
     name: "chart", script: script, knownErrors: knownErrors + PodDiagnosis.knownErrors)
 
-  private static let script = """
-    \(ScriptLibrary.kubectl)
-    \(ScriptLibrary.rolloutState)
-    \(ScriptLibrary.chartState)
-    \(ScriptLibrary.podDiagnosis)
+  private static let script = renderScript(
+    """
     \(ScriptLibrary.chartDiagnosis)
     helix_diagnose_chart "$@"
-    """
+    """)
 
   private static let knownErrors = [
     TimeoutDiagnosis.KnownError(

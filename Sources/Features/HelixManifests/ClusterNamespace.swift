@@ -59,11 +59,12 @@ struct ClusterNamespace: Resource {
   }
 
   private func creationChange(on host: HostName) -> ResourceChange {
-    let script = """
+    let script = renderScript(
+      """
       \(ScriptLibrary.kubectl)
       [ -n "$(helix_kubectl get namespace \(shellQuoted(name)) --ignore-not-found -o name)" ] ||
         helix_kubectl create namespace \(shellQuoted(name)) --field-manager=helix-infra
-      """
+      """)
     return ResourceChange(
       .create, fields: [], reason: "namespace \(name) does not exist",
       dependencies: api.writeDependencies,

@@ -151,13 +151,11 @@ extension ClusterObject {
     completionPatch: String? = nil
   ) -> Instruction {
     let script = renderScript(
-      .applyObject(object: manifest.library),
-      [
-        "helix_force": options.forcesConflicts ? "--force-conflicts" : "",
-        "left_path": skippedIfHandedOver ? PhaseRecord.handedOverPath(of: manifest) : "",
-        "preparation": preparation.rawValue, "strategy_patch": strategyPatch ?? "",
-        "completion_patch": completionPatch ?? "",
-      ])
+      .applyObject(
+        force: options.forcesConflicts ? "--force-conflicts" : "",
+        leftPath: skippedIfHandedOver ? PhaseRecord.handedOverPath(of: manifest) : "",
+        preparation: preparation.rawValue, strategyPatch: strategyPatch ?? "",
+        completionPatch: completionPatch ?? "", object: manifest.library))
     return .feed(StdinScript("apply \(title)", script: script, input: TemplateText(json + "\n")))
   }
 
@@ -167,11 +165,12 @@ extension ClusterObject {
   private var waitForKindToBeServed: Wait {
     Wait(
       "the API serves kind \(manifest.kind) in \(manifest.apiVersion)",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         \(manifest.library)
         helix_on_object get --ignore-not-found -o name >/dev/null
-        """,
+        """),
       timeout: timeout, interval: 2)
   }
 }

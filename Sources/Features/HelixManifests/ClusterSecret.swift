@@ -170,12 +170,9 @@ extension ClusterSecret {
 
   private var applyAndReadBack: String {
     renderScript(
-      .applySecret,
-      [
-        "namespace": manifest.namespace, "name": manifest.name,
-        "existing": existingSecretPolicy.rawValue,
-        "left_path": handedOverPath,
-      ])
+      .applySecret(
+        namespace: manifest.namespace, name: manifest.name, existing: existingSecretPolicy.rawValue,
+        leftPath: handedOverPath))
   }
 }
 

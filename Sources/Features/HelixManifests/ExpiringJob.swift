@@ -55,12 +55,12 @@ struct ExpiringJob {
     let message = "\(manifest.title) has not completed; check its logs, and delete it"
     return .run(
       titled: "check that \(manifest.title) has completed",
-      """
-      \(ScriptLibrary.kubectl)
-      \(ScriptLibrary.phaseRecord)
-      helix_recorded=$(helix_read_record \(shellQuoted(completionPath))) || exit 1
-      [ "$helix_recorded" = \(shellQuoted(completion)) ] || { echo \(shellQuoted(message)) >&2; exit 1; }
-      """)
+      renderScript(
+        """
+        \(ScriptLibrary.phaseRecord)
+        helix_recorded=$(helix_read_record \(shellQuoted(completionPath))) || exit 1
+        [ "$helix_recorded" = \(shellQuoted(completion)) ] || { echo \(shellQuoted(message)) >&2; exit 1; }
+        """))
   }
 
   /// Wraps an instruction so that it is skipped if the Job has already expired.
@@ -69,8 +69,8 @@ struct ExpiringJob {
   func skippedIfExpired(_ instruction: Instruction) -> Instruction {
     let check =
       renderScript(
-        .skipExpiredJob(object: manifest.library),
-        ["completion_path": completionPath, "completion": completion]) + "\n"
+        .skipExpiredJob(
+          completionPath: completionPath, completion: completion, object: manifest.library)) + "\n"
     switch instruction {
     case .run(let script):
       // Insert the check after the title comment, which must remain the first line.

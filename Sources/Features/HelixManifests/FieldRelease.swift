@@ -58,7 +58,8 @@ struct FieldRelease: Resource {
     return .run(
       titled: "remove helix-infra as a field manager of \(object.title)",
       renderScript(
-        .releaseOwnFields(kubectl: object.kubectl),
-        ["namespace": object.namespace ?? "default", "object": "\(type)/\(object.name)"]))
+        .releaseOwnFields(
+          namespace: object.namespace ?? "default", object: "\(type)/\(object.name)",
+          kubectl: object.kubectl)))
   }
 }

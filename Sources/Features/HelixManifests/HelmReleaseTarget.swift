@@ -19,7 +19,7 @@ struct HelmReleaseTarget {
 
   /// The volumes, with a summary that makes a saved plan stale when those of a release or a storage provider change.
   static let volumesFact = Fact<ClusterVolumes?>(
-    "release-volumes", command: ClusterVolumes.fact.request.command,
+    "release-volumes", command: ClusterVolumes.fact.request.program,
     parse: ClusterVolumes.fact.parse,
     summary: { $0?.entries.compactMap(summary).joined(separator: "\n") ?? "unknown" })
 

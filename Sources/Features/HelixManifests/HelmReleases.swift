@@ -10,7 +10,7 @@ struct HelmReleases: Sendable {
   /// The summary is constant, so that the release of another controller does not make a saved plan stale.
   static let fact = Fact<HelmReleases>(
     "helm-releases",
-    command: renderScript(.helmReleasesFact),
+    command: .helmReleasesFact,
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard lines.has("whole") else { throw LiveObject.incompleteResponseError }

@@ -27,7 +27,7 @@ package enum LiveObject: Sendable, Hashable {
 
   static func fact(_ object: ClusterObject) -> Fact<LiveObject> {
     Fact<LiveObject>(
-      "object:\(object.address.name)", command: ObjectsQuery.line(object),
+      "object:\(object.address.name)", command: Script(ObjectsQuery.line(object)),
       batchScript: ObjectsQuery.script, parse: parse, summary: { $0.summary })
   }
 

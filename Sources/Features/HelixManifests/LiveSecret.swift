@@ -46,9 +46,9 @@ struct LiveSecret: Sendable, Hashable {
       summary: { $0.map(\.summary) ?? "absent" })
   }
 
-  private static func command(_ manifest: SecretManifest) -> String {
-    renderScript(
-      .readSecret, ["namespace": manifest.namespace, "name": manifest.name],
+  private static func command(_ manifest: SecretManifest) -> Script {
+    .readSecret(
+      namespace: manifest.namespace, name: manifest.name,
       arguments: manifest.annotations.keys.sorted())
   }
 
@@ -119,8 +119,8 @@ package struct ClusterAgeKeys: Sendable, Hashable {
       summary: { $0.map { "\($0.entries.count) entries" } ?? "API unavailable" })
   }
 
-  private static func command(_ name: String) -> String {
-    renderScript(.readAgeKeys, ["name": name])
+  private static func command(_ name: String) -> Script {
+    .readAgeKeys(name: name)
   }
 
   @Sendable

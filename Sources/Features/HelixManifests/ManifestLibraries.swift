@@ -4,8 +4,7 @@ import HelixModel
 /// The shell libraries with constant inputs.
 extension ScriptLibrary {
   static let serverSideApply = ScriptLibrary(
-    .serverSideApply, ["helix_manual_managers": LiveObject.manualManagers.joined(separator: "|")])
+    .serverSideApply(manualManagers: LiveObject.manualManagers.joined(separator: "|")))
   static let rolloutState = ScriptLibrary(
-    .rolloutState,
-    ["helix_state_columns": ObjectRollout.appendedColumns.map { "|\($0.path)" }.joined()])
+    .rolloutState(stateColumns: ObjectRollout.appendedColumns.map { "|\($0.path)" }.joined()))
 }

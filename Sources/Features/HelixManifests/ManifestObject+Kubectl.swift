@@ -20,7 +20,7 @@ extension ManifestObject {
 
   /// Defines `helix_on_object` and `helix_object_exists` for this object.
   var library: ScriptLibrary {
-    ScriptLibrary(.object, ["helix_object_stub": identityJSON])
+    ScriptLibrary(.object(objectStub: identityJSON))
   }
 
   /// The fields that identify the object to kubectl, as one line of JSON.

@@ -24,8 +24,9 @@ enum ObjectAdoption {
     .run(
       titled: "remove kubectl as a field manager of \(manifest.title)",
       renderScript(
-        .releaseManualFields(kubectl: manifest.kubectl, object: manifest.library),
-        ["managers": LiveObject.manualManagers.joined(separator: "|")]))
+        .releaseManualFields(
+          managers: LiveObject.manualManagers.joined(separator: "|"), kubectl: manifest.kubectl,
+          object: manifest.library)))
   }
 }
 

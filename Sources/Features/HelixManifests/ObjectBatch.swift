@@ -10,11 +10,8 @@ enum ObjectBatch {
     _ object: ClusterObject, isUnknown: Bool, replacing instructions: [Instruction]
   ) -> BatchableWork.Part {
     let script = renderScript(
-      .applyObjects,
-      [
-        "helix_force": object.options.forcesConflicts ? "--force-conflicts" : "",
-        "is_unknown": isUnknown,
-      ])
+      .applyObjects(
+        force: object.options.forcesConflicts ? "--force-conflicts" : "", isUnknown: isUnknown))
     return BatchableWork.Part(
       script: script,
       input: "\(AppliedObjects.key(of: object.manifest))\t\(ObjectsQuery.oneLine(object.json))",

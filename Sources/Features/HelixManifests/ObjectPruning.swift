@@ -184,11 +184,12 @@ struct ObjectRemoval: Resource {
     let words = AppliedObjects.value(of: object).split(separator: " ").map {
       shellQuoted(String($0))
     }
-    return """
+    return renderScript(
+      """
       \(object.kubectl)
       \(ScriptLibrary.objectOwnership)
       set -- \(words.joined(separator: " "))
-      """
+      """)
   }
 
   /// The script that deletes the object, unless another manager has adopted it since the plan.
@@ -218,11 +219,12 @@ struct ObjectRemoval: Resource {
 
   private var untrackScript: String {
     let key = JSONText.write(.text(AppliedObjects.key(of: object)))
-    return """
+    return renderScript(
+      """
       # stop tracking \(title)
       \(ScriptLibrary.kubectl)
       helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(AppliedObjects.name) \\
         --type=merge --field-manager=\(LiveObject.manager) -p \(shellQuoted(#"{"data":{\#(key):null}}"#))
-      """
+      """)
   }
 }

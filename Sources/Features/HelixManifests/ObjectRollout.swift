@@ -80,13 +80,13 @@ package struct ObjectRollout {
     var wait = Wait(
       "\(title) \(check.awaitedState)",
       script: renderScript(
-        .awaitObjectRollout(readRollout: reading), ["ends_on_failure": endsOnFailure],
-        arguments: chartArguments),
+        .awaitObjectRollout(
+          endsOnFailure: endsOnFailure, arguments: chartArguments, readRollout: reading)),
       timeout: timeout, interval: 2, diagnosis: diagnosis?.name, of: diagnosis?.subject ?? [])
     wait.knownRemedies = remedies
     guard endsOnFailure else { return [.wait(wait)] }
     let verification = renderScript(
-      .verifyObjectRollout(readRollout: reading), arguments: chartArguments)
+      .verifyObjectRollout(arguments: chartArguments, readRollout: reading))
     return [.wait(wait), .run(titled: wait.condition, verification)]
   }
 
@@ -100,12 +100,10 @@ package struct ObjectRollout {
 
   private var stateLibrary: ScriptLibrary {
     ScriptLibrary(
-      .readRollout,
-      [
-        "check": check.rawValue, "stub": subject.identityJSON, "namespace": subject.namespace ?? "",
-        "name": subject.name, "resource_type": resourceType ?? "",
-        "was_ready_path": phase.map(PhaseRecord.wasReadyPath) ?? "",
-      ])
+      .readRollout(
+        check: check.rawValue, stub: subject.identityJSON, namespace: subject.namespace ?? "",
+        name: subject.name, resourceType: resourceType ?? "",
+        wasReadyPath: phase.map(PhaseRecord.wasReadyPath) ?? ""))
   }
 }
 

@@ -123,12 +123,13 @@ struct PhaseGate: Resource {
         .wait(
           Wait(
             "the response from \(path) contains \(text)",
-            script: """
+            script: renderScript(
+              """
               \(ScriptLibrary.kubectl)
               helix_answer=$(helix_kubectl get --raw \(shellQuoted(path))) || exit 1
               printf '%s\\n' "$helix_answer" | tail -n 5
               case $helix_answer in *\(shellQuoted(text))*) ;; *) exit 1 ;; esac
-              """, timeout: phase.timeout, interval: 2))
+              """), timeout: phase.timeout, interval: 2))
       ]
     }
   }

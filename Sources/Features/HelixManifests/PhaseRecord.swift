@@ -62,7 +62,7 @@ struct PhaseRecord: Sendable, Hashable {
   static func write(_ patch: String, titled title: String) -> Instruction {
     .run(
       titled: title,
-      "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.phaseRecord)\nhelix_write_record \(shellQuoted(patch))"
+      renderScript("\(ScriptLibrary.phaseRecord)\nhelix_write_record \(shellQuoted(patch))")
     )
   }
 
@@ -71,12 +71,12 @@ struct PhaseRecord: Sendable, Hashable {
     let patch = patch([("ready.\(phase)", nil), ("was-ready.\(phase)", phase)])
     return .run(
       titled: "mark phase \(phase) as in progress",
-      """
-      \(ScriptLibrary.kubectl)
-      \(ScriptLibrary.phaseRecord)
-      helix_recorded=$(helix_read_record \(shellQuoted(path(of: "ready.\(phase)")))) || exit 1
-      [ -z "$helix_recorded" ] || helix_patch_record \(shellQuoted(patch))
-      """)
+      renderScript(
+        """
+        \(ScriptLibrary.phaseRecord)
+        helix_recorded=$(helix_read_record \(shellQuoted(path(of: "ready.\(phase)")))) || exit 1
+        [ -z "$helix_recorded" ] || helix_patch_record \(shellQuoted(patch))
+        """))
   }
 
   /// Records that a phase is ready, and hands objects over to other managers.
@@ -88,8 +88,9 @@ struct PhaseRecord: Sendable, Hashable {
     return .run(
       titled: "mark phase \(phase) as ready",
       renderScript(
-        .endPhase, ["patch": patch([("ready.\(phase)", phase)] + left)],
-        arguments: charts.flatMap { [$0.namespace ?? "default", $0.name] }))
+        .endPhase(
+          patch: patch([("ready.\(phase)", phase)] + left),
+          arguments: charts.flatMap { [$0.namespace ?? "default", $0.name] })))
   }
 
   /// Records that helix-infra no longer owns any field of the objects.

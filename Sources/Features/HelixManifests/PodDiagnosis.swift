@@ -9,7 +9,7 @@ package enum PodDiagnosis {
   package static let diagnosis = TimeoutDiagnosis(
     name: "pods",
     script:
-      "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.podDiagnosis)\nhelix_diagnose_pods \"$1\" \"$2\"",
+      renderScript("\(ScriptLibrary.podDiagnosis)\nhelix_diagnose_pods \"$1\" \"$2\""),
     knownErrors: knownErrors)
 
   /// The messages of the kubelet and containerd for an image that cannot be pulled.

@@ -110,14 +110,14 @@ extension OSUpdate {
     let title = "wait until no other process uses apt on \(node.host)"
     return step(
       "locks", title, on: node.host,
-      [.run(titled: title, "\(ScriptLibrary.packageChange)\nhelix_apt_wait")],
+      [.run(titled: title, renderScript("\(ScriptLibrary.packageChange)\nhelix_apt_wait"))],
       timeout: 120 + PackageManager.lockTimeout)
   }
 
   private var updateScript: BackgroundScript {
     BackgroundScript(
       "update packages on \(node.host)",
-      script: "\(ScriptLibrary.packageChange)\nhelix_apt_upgrade",
+      script: renderScript("\(ScriptLibrary.packageChange)\nhelix_apt_upgrade"),
       timeout: 3600 + PackageManager.lockTimeout, keepsResult: true)
   }
 }

@@ -23,7 +23,7 @@ package struct PackageLists: Resource {
     }
     let refresh = BackgroundScript(
       "refresh the package lists",
-      script: "\(ScriptLibrary.packageChange)\nhelix_apt_refresh",
+      script: renderScript("\(ScriptLibrary.packageChange)\nhelix_apt_refresh"),
       timeout: 900 + PackageManager.lockTimeout)
     let before =
       packages.listStatus == .stale ? "missing or older than a day" : "possibly incomplete"

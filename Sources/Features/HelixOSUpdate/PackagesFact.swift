@@ -57,7 +57,7 @@ extension PendingPackages {
   /// The fact, whose value is nil on a host without apt.
   static let fact = Fact<PendingPackages?>(
     "os-packages",
-    command: renderScript(.pendingPackages),
+    command: .pendingPackages,
     parse: parse, summary: { $0.map(\.summary) ?? "no apt" })
 
   @Sendable

@@ -26,7 +26,7 @@ struct K3sProcesses: Sendable, Hashable {
 
   static let fact = Fact<K3sProcesses>(
     "k3s-processes",
-    command: renderScript(.findK3sProcesses),
+    command: .findK3sProcesses,
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard lines.has("searched") else {

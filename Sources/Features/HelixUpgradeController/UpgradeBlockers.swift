@@ -50,8 +50,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
     "upgrade-trouble", command: command, parse: parse,
     summary: { "\($0.pods.count) pods, \($0.budgets.count) budgets" })
 
-  private static let command = renderScript(
-    .readUpgradeBlockers, ["pod_rows": podRow, "budget_rows": budgetRow])
+  private static let command: Script = .readUpgradeBlockers(podRows: podRow, budgetRows: budgetRow)
 
   private static let podRow =
     #"{range .items[*]}pod {.metadata.name}{"\t"}{.metadata.labels.job-name}{"\t"}"#

@@ -19,11 +19,9 @@ package enum UpgradeDiagnosis {
   }
 
   private static let script = renderScript(
-    .diagnoseUpgrade,
-    [
-      "lifted": DisruptionBudgets.longhornSelectorText,
-      "not_restarted": UnrestartedNode.knownError.pattern,
-    ])
+    .diagnoseUpgrade(
+      lifted: DisruptionBudgets.longhornSelectorText,
+      notRestarted: UnrestartedNode.knownError.pattern))
 
   // Sources: k3s-upgrade's scripts/upgrade.sh, kubectl drain, and the controller's pkg/upgrade/controller.go. The
   // "DeadlineExceeded" pattern has the prefix "failed: " so that it matches only failed Jobs. The kubelet reports the

@@ -128,12 +128,8 @@ extension UpgradeObjects {
     "upgrades", command: command, parse: parse,
     summary: { $0.map(\.summary) ?? "API unavailable" })
 
-  private static let command = renderScript(
-    .readUpgradeObjects,
-    [
-      "node_rows": nodeRow, "plan_rows": planRow, "job_rows": jobRow,
-      "controller_row": controllerRow,
-    ])
+  private static let command: Script = .readUpgradeObjects(
+    nodeRows: nodeRow, planRows: planRow, jobRows: jobRow, controllerRow: controllerRow)
 
   private static let nodeRow =
     #"{range .items[*]}node {.metadata.name}{"\t"}{.status.nodeInfo.kubeletVersion}{"\t"}"#

@@ -299,7 +299,7 @@ extension UpgradePlanSteps {
       .feed(
         StdinScript(
           "apply UpgradePlan \(wanted.name)",
-          script: "\(ScriptLibrary.kubectl)\nhelix_kubectl apply \(flags) -f -",
+          script: renderScript("\(ScriptLibrary.kubectl)\nhelix_kubectl apply \(flags) -f -"),
           input: TemplateText(JSONText.write(.mapping(object.body)) + "\n")))
     ]
     let spec = object.body["spec"]?.mapping ?? Mapping()
@@ -314,11 +314,12 @@ extension UpgradePlanSteps {
 
   static func mergePatch(_ patch: String, plan name: String) -> Instruction {
     .run(
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(name) \\
           --type=merge -p \(shellQuoted(patch)) >/dev/null
-        """)
+        """))
   }
 
   /// Returns a merge patch that removes the live fields missing from `wanted`, or nil if there are none.

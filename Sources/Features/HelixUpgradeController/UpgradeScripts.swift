@@ -19,24 +19,23 @@ struct UpgradeScripts: Sendable {
       case .channel(let url): ("", url)
       }
     return ScriptLibrary(
-      .upgradePlan,
-      ["plan": name, "pinned_tag": tag, "channel": channel, "uncordons": plan.uncordonsNodes])
+      .upgradePlan(plan: name, pinnedTag: tag, channel: channel, uncordons: plan.uncordonsNodes))
   }
 
   private var nodesLibrary: ScriptLibrary {
     ScriptLibrary(
-      .upgradeNodes(upgradePlan: planLibrary),
-      ["role": plan.role.rawValue, "blocked": blockedNodeNames.joined(separator: " ")])
+      .upgradeNodes(
+        role: plan.role.rawValue, blocked: blockedNodeNames.joined(separator: " "),
+        upgradePlan: planLibrary))
   }
 
   private var labelNodesLibrary: ScriptLibrary {
-    ScriptLibrary(
-      .markUpgradeNodes(upgradeNodes: nodesLibrary), ["target": plan.target.description])
+    ScriptLibrary(.markUpgradeNodes(target: plan.target.description, upgradeNodes: nodesLibrary))
   }
 
   /// Labels every node as upgraded or on hold (excluded from the upgrade for now), before the UpgradePlan changes.
   var labelNodes: Instruction {
-    .run(titled: "label the nodes for \(name)", labelNodesLibrary.description)
+    .run(titled: "label the nodes for \(name)", renderScript(Script(labelNodesLibrary)))
   }
 
   /// Makes the controller poll a new channel at once.
@@ -51,22 +50,22 @@ struct UpgradeScripts: Sendable {
     .run(
       titled: "check the channel's k3s version",
       renderScript(
-        .checkChannel(upgradePlan: planLibrary), ["version_skew": renderScript(.versionSkewAwk)]))
+        .checkChannel(versionSkew: renderScript(.versionSkewAwk), upgradePlan: planLibrary)))
   }
 
   /// Deletes a node's failed Job, and lets the controller upgrade the node.
   func allowUpgrade(_ node: String) -> Instruction {
     .run(
       titled: "let the controller upgrade \(node)",
-      renderScript(.releaseNode(upgradeNodes: nodesLibrary), ["node": node]))
+      renderScript(.releaseNode(node: node, upgradeNodes: nodesLibrary)))
   }
 
   /// Cordons upgraded nodes again if a user had cordoned them.
   func restoreCordons(of nodes: [String]) -> Instruction {
     .run(
       titled: "cordon the nodes that were cordoned before the upgrade",
-      renderScript(
-        .restoreCordons(upgradeNodes: nodesLibrary), ["nodes": nodes.joined(separator: " ")]))
+      renderScript(.restoreCordons(nodes: nodes.joined(separator: " "), upgradeNodes: nodesLibrary))
+    )
   }
 
   /// Deletes the Jobs for another version, and restores the scheduling state of their nodes.
@@ -74,19 +73,21 @@ struct UpgradeScripts: Sendable {
     .run(
       titled: "cancel the upgrade Jobs for a different k3s version",
       renderScript(
-        .cancelUpgradeJobs(upgradeNodes: nodesLibrary, markUpgradeNodes: labelNodesLibrary),
-        ["nodes": nodes.joined(separator: " ")]))
+        .cancelUpgradeJobs(
+          nodes: nodes.joined(separator: " "), upgradeNodes: nodesLibrary,
+          markUpgradeNodes: labelNodesLibrary)))
   }
 
   /// Deletes failed Jobs, and makes the controller process the UpgradePlan again.
   func retry(_ jobs: [String]) -> Instruction {
     .run(
       titled: "retry the failed Jobs of \(name)",
-      """
-      set -e
-      \(planLibrary)
-      helix_own delete job --ignore-not-found \(jobs.map(shellQuoted).joined(separator: " "))
-      helix_requeue
-      """)
+      renderScript(
+        """
+        set -e
+        \(planLibrary)
+        helix_own delete job --ignore-not-found \(jobs.map(shellQuoted).joined(separator: " "))
+        helix_requeue
+        """))
   }
 }

@@ -9,21 +9,23 @@ extension UpgradeScripts {
     case .release:
       Wait(
         "system-upgrade-controller has processed \(name)",
-        script: """
+        script: renderScript(
+          """
           \(planLibrary)
           helix_latest=$(helix_own get \(UpgradePlanCRD.name) "$plan" -o jsonpath='{.status.latestVersion}')
           [ "$helix_latest" = "$pinned_tag" ]
-          """,
+          """),
         timeout: 300, interval: 2, diagnosis: UpgradeDiagnosis.name, of: [name]
       ).backingOff()
     case .channel:
       Wait(
         "system-upgrade-controller has polled the channel of \(name) (every 15 minutes)",
-        script: """
+        script: renderScript(
+          """
           \(planLibrary)
           helix_read_channel "$plan"
           [ -n "$helix_tag" ]
-          """,
+          """),
         timeout: Self.channelPollTimeout, interval: 2, diagnosis: UpgradeDiagnosis.name, of: [name])
     }
   }
@@ -37,14 +39,15 @@ extension UpgradeScripts {
   func untilUpgraded(_ node: String, within timeout: Int) -> Wait {
     Wait(
       "\(node) runs \(targetDescription)",
-      script: """
+      script: renderScript(
+        """
         \(planLibrary)
         helix_read_tag
         helix_version=$(helix_kubectl get node \(shellQuoted(node)) \\
           -o jsonpath='{.status.nodeInfo.kubeletVersion}') || exit 1
         echo "$helix_version"
         [ -n "$helix_tag" ] && helix_is_target "$helix_version"
-        """,
+        """),
       timeout: timeout, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node]
     ).backingOff()
   }
@@ -54,7 +57,7 @@ extension UpgradeScripts {
     Wait(
       "the upgrade Job on \(node) has finished"
         + (plan.uncordonsNodes ? " and \(node) is schedulable again" : ""),
-      script: renderScript(.awaitUpgradeJob(upgradePlan: planLibrary), ["node": node]),
+      script: renderScript(.awaitUpgradeJob(node: node, upgradePlan: planLibrary)),
       timeout: 600, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node]
     ).backingOff()
   }
@@ -63,7 +66,7 @@ extension UpgradeScripts {
   func untilAgentIsDone(_ node: String, within timeout: Int) -> Wait {
     Wait(
       "\(node) runs \(targetDescription)",
-      script: renderScript(.awaitUpgradedAgent(upgradePlan: planLibrary), ["node": node]),
+      script: renderScript(.awaitUpgradedAgent(node: node, upgradePlan: planLibrary)),
       timeout: timeout, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node]
     ).backingOff()
   }

@@ -15,14 +15,24 @@ struct EmbedScriptsTests {
   @Test("an include becomes a reference to the library")
   func include() throws {
     let output = try embed(". data-dir.sh\n. /etc/os-release\n").output
-    #expect(output.contains(#".including(["data-dir.sh": ScriptLibrary.dataDir])"#), "\(output)")
+    #expect(output.contains("Script(ScriptLibrary.dataDir), "), "\(output)")
     #expect(output.contains("package static let `etcdAPI` = ScriptLibrary("), "\(output)")
   }
 
-  @Test("a library from the caller becomes a parameter")
-  func parameter() throws {
-    let output = try embed(". aws-cli.sh # from the caller\n").output
-    #expect(output.contains("func `etcdAPI`(awsCLI: ScriptLibrary)"), "\(output)")
+  @Test("each input, the arguments and a library from the caller become parameters")
+  func parameters() throws {
+    let file = "helix_api_url=${helix_api_url?}\nset -- \"$@\"\n. aws-cli.sh # from the caller\n"
+    let expected =
+      "func `etcdAPI`(apiURL line1: any ScriptInput, arguments line2: [String] = [],"
+      + " awsCLI line3: ScriptLibrary)"
+    #expect(try embed(file).output.contains(expected))
+  }
+
+  @Test("removes comments and empty lines, and keeps any other line as it is")
+  func text() throws {
+    let kept = "  node=${node?}\necho \"${#node}\" # stays\n"
+    let output = try embed("# The node.\n\n  #\n\(kept)").output
+    #expect(output.contains("[Script(####\"\"\"\n\(kept)\"\"\"####)]"), "\(output)")
   }
 
   @Test(

@@ -48,14 +48,15 @@ struct RemoteScript: Sendable {
   /// Returns a script that kills a command's process group.
   static func killScript(of process: Int, escalation: PrivilegeEscalation?) -> RemoteScript {
     RemoteScript(
-      "\(ScriptLibrary.killCommand)\nhelix_kill_command \(process)", escalation: escalation)
+      renderScript("\(ScriptLibrary.killCommand)\nhelix_kill_command \(process)"),
+      escalation: escalation)
   }
 
   /// Wraps a command so that closing stdin kills the command.
   ///
   /// The caller writes exactly `inputSize` bytes, and then leaves standard input open.
   static func withLifeline(_ command: String, inputSize: Int) -> String {
-    let lifeline = renderScript(.commandLifeline, ["size": inputSize])
+    let lifeline = renderScript(.commandLifeline(size: inputSize))
     return "{\n\(lifeline)\n} | (\n\(command)\n)"
   }
 

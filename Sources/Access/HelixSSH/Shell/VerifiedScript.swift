@@ -14,8 +14,7 @@ struct VerifiedScript: Sendable {
   /// The first line is empty, because a start-up file may consume it. The output may contain secrets, so the
   /// variable that collects it must not be exported, as it would be with `SHELLOPTS=allexport`.
   func text(running script: [UInt8]) -> [UInt8] {
-    let runner: String = renderScript(
-      .verifiedOutput, ["helix_seal": seal, "helix_limit": Self.limit])
+    let runner: String = renderScript(.verifiedOutput(seal: seal, limit: Self.limit))
     return Array("\nset +ae; unset helix_sealed\nhelix_script() { :\n".utf8) + script
       + Array("\n}\n\(runner)\n".utf8)
   }

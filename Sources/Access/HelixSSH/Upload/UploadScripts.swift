@@ -12,7 +12,7 @@ enum UploadScripts {
 
   /// Returns a script that prints the `UploadState` of a destination, given the file's size.
   static func readState(of path: String, size: Int) -> String {
-    renderScript(.uploadState, ["path": path, "total": size, "bs": SharedFile.blockSize])
+    renderScript(.uploadState(path: path, total: size, bs: SharedFile.blockSize))
   }
 
   /// Returns a script that keeps the given number of already uploaded blocks and appends stdin to them.
@@ -22,12 +22,10 @@ enum UploadScripts {
     _ transfer: FileTransfer, size: Int, keeping blocks: Int, checksummer: String, unpacker: String
   ) -> String {
     renderScript(
-      .uploadReceive,
-      [
-        "path": transfer.destination, "bs": SharedFile.blockSize, "blocks": blocks, "size": size,
-        "expected": transfer.sha256, "checksummer": checksummer, "unpacker": unpacker,
-        "nonce": RemoteScript.freshNonce(),
-      ])
+      .uploadReceive(
+        path: transfer.destination, bs: SharedFile.blockSize, blocks: blocks, size: size,
+        expected: transfer.sha256, checksummer: checksummer, unpacker: unpacker,
+        nonce: RemoteScript.freshNonce()))
   }
 
   /// Returns a script that removes an upload's partial files.

@@ -9,7 +9,7 @@ extension HostName {
 extension ScriptLibrary {
   /// Returns the shell library that scripts use to call the user's aws CLI.
   static func awsCLI(region: String) -> ScriptLibrary {
-    ScriptLibrary(.awsCLI, ["AWS_REGION": region])
+    ScriptLibrary(.awsCLI(awsRegion: region))
   }
 }
 

@@ -55,7 +55,7 @@ package enum AWSFailoverRole: BuiltInRole {
     _ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool
   ) -> Fact<Bool> {
     Fact<Bool>(
-      state.request.id.rawValue, command: state.request.command,
+      state.request.id.rawValue, command: state.request.program,
       parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) },
       summary: { "\($0)" })
   }

@@ -182,11 +182,9 @@ struct CloudStack: Resource {
   private var deployScript: String {
     let variant: String = drillVariant?.text ?? ""
     return renderScript(
-      .awsDeployStack(awsCLI: .awsCLI(region: region)),
-      [
-        "stack": template.name, "cluster": cluster, "drill_variant": variant,
-        "drill_marker": TargetTemplate.drillRuleDescription,
-      ])
+      .awsDeployStack(
+        stack: template.name, cluster: cluster, drillVariant: variant,
+        drillMarker: TargetTemplate.drillRuleDescription, awsCLI: .awsCLI(region: region)))
   }
 }
 
@@ -230,11 +228,12 @@ struct RemovedTargetStacks: Resource {
         steps: former.map { stack in
           step(
             "delete-\(stack.name)", "delete CloudFormation stack \(stack.name)", on: .aws,
-            run: """
+            run: renderScript(
+              """
               \(ScriptLibrary.awsCLI(region: region))
               aws cloudformation delete-stack --stack-name \(stack.name)
               aws cloudformation wait stack-delete-complete --stack-name \(stack.name)
-              """, timeout: 3600)
+              """), timeout: 3600)
         }))
   }
 }

@@ -143,7 +143,7 @@ struct MachineGroup: Resource {
   private func replace(_ machine: String) -> Instruction {
     .run(
       titled: "replace the terminated instance \(machine)",
-      "\(ScriptLibrary.awsCLI(region: region))\n\(replacementCommand(of: machine))")
+      renderScript("\(ScriptLibrary.awsCLI(region: region))\n\(replacementCommand(of: machine))"))
   }
 
   private func terminatedServerError(_ machine: String) -> Diagnostic {
@@ -160,24 +160,24 @@ struct MachineGroup: Resource {
   private func start(_ size: Int) -> Instruction {
     .run(
       titled: "start the instances of \(name)",
-      renderScript(
-        .awsStartMachines(awsCLI: .awsCLI(region: region)), ["group": name, "size": size]))
+      renderScript(.awsStartMachines(group: name, size: size, awsCLI: .awsCLI(region: region))))
   }
 
   private var stop: Instruction {
     .run(
       titled: "stop the instances of \(name)",
-      renderScript(.awsStopMachines(awsCLI: .awsCLI(region: region)), ["group": name]))
+      renderScript(.awsStopMachines(group: name, awsCLI: .awsCLI(region: region))))
   }
 
   private var terminate: Instruction {
     .run(
       titled: "terminate the instances of \(name)",
-      """
-      \(ScriptLibrary.awsCLI(region: region))
-      aws autoscaling update-auto-scaling-group --auto-scaling-group-name \(name) --min-size 0 &&
-        aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
-      """)
+      renderScript(
+        """
+        \(ScriptLibrary.awsCLI(region: region))
+        aws autoscaling update-auto-scaling-group --auto-scaling-group-name \(name) --min-size 0 &&
+          aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
+        """))
   }
 
   private func waitUntilRunning(_ size: Int) -> Instruction {
@@ -202,10 +202,11 @@ struct MachineGroup: Resource {
     .wait(
       Wait.onEC2(
         condition,
-        script: """
+        script: renderScript(
+          """
           \(ScriptLibrary.awsCLI(region: region))
           [ "$(aws \(describeInstancesArguments(states, "length(Reservations[].Instances[])")))" = \(wanted) ]
-          """,
+          """),
         timeout: 900, interval: 5, launching: launching))
   }
 

@@ -44,12 +44,10 @@ enum StackState: Sendable, Hashable {
     let variant: String = drillVariant?.text ?? ""
     return Fact<StackState>(
       "aws-stack:\(template.name)",
-      command: renderScript(
-        .awsStackFact(awsCLI: .awsCLI(region: region)),
-        [
-          "name": template.name, "template": template.text, "drill_variant": variant,
-          "drill_marker": TargetTemplate.drillRuleDescription,
-        ]), parse: parse, summary: \.description)
+      command: .awsStackFact(
+        name: template.name, template: template.text, drillVariant: variant,
+        drillMarker: TargetTemplate.drillRuleDescription, awsCLI: .awsCLI(region: region)),
+      parse: parse, summary: \.description)
   }
 
   @Sendable

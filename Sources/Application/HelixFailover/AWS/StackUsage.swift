@@ -20,7 +20,7 @@ struct StackUsage: Sendable, Hashable {
     let prefix = StackTemplate.name(cluster, "")
     return Fact<[StackUsage]>(
       "aws-stacks:\(region)",
-      command: renderScript(.awsStacksFact(awsCLI: .awsCLI(region: region)), ["prefix": prefix]),
+      command: .awsStacksFact(prefix: prefix, awsCLI: .awsCLI(region: region)),
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.parseResponses(answer, count: 3).map { $0.list ?? [] }
         return answers[0].compactMap { (stack: YAMLNode) -> StackUsage? in

@@ -75,7 +75,7 @@ package struct TargetMachines: Sendable, Hashable {
   static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
     Fact<TargetMachines>(
       "aws-machines:\(template.name)",
-      command: renderScript(.awsMachinesFact(awsTarget: scriptLibrary(template))),
+      command: .awsMachinesFact(awsTarget: scriptLibrary(template)),
       parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
       summary: { $0.summary })
   }
@@ -95,10 +95,11 @@ package struct TargetMachines: Sendable, Hashable {
   ///
   /// The EC2 API is eventually consistent (botocore's description of DescribeInstances).
   static func tagCheckScript(_ template: TargetTemplate) -> String {
-    """
-    \(scriptLibrary(template))
-    untagged=$(helix_machines_without_key aws) && [ -z "$untagged" ]
-    """
+    renderScript(
+      """
+      \(scriptLibrary(template))
+      untagged=$(helix_machines_without_key aws) && [ -z "$untagged" ]
+      """)
   }
 
   static let nodeTag = "helix-node"
@@ -107,11 +108,9 @@ package struct TargetMachines: Sendable, Hashable {
 
   private static func scriptLibrary(_ template: TargetTemplate) -> ScriptLibrary {
     ScriptLibrary(
-      .awsTarget(awsCLI: .awsCLI(region: template.target.region.value)),
-      [
-        "server_group": template.groupName("servers"), "agent_group": template.groupName("agents"),
-        "key_tag": keyTag,
-      ])
+      .awsTarget(
+        serverGroup: template.groupName("servers"), agentGroup: template.groupName("agents"),
+        keyTag: keyTag, awsCLI: .awsCLI(region: template.target.region.value)))
   }
 
   @Sendable
@@ -218,7 +217,7 @@ package struct TargetMachines: Sendable, Hashable {
           + " --tags \(shellQuoted("[\(tags.joined(separator: ", "))]"))")
     }
     guard !calls.isEmpty else { return nil }
-    return (["set -e", ScriptLibrary.awsCLI(region: region).description] + calls).joined(
+    return (["set -e", renderScript(.awsCLI(awsRegion: region))] + calls).joined(
       separator: "\n")
   }
 }

@@ -42,8 +42,7 @@ extension TargetTemplate {
         Description: The script that joins an instance of the elastic group; a failover sets it
         """)
     let read = policy(["Action: secretsmanager:GetSecretValue\nResource: !Ref JoinScript"])
-    let join = renderScript(
-      .awsFetchJoinScript, ["region": target.region.value, "secret": joinSecret])
+    let join = renderScript(.awsFetchJoinScript(region: target.region.value, secret: joinSecret))
     // While the group is empty, cluster-autoscaler uses these tags to predict the properties of a new node.
     let node = "k8s.io/cluster-autoscaler/node-template"
     let tags =

@@ -223,12 +223,13 @@ struct DNSRecord: Resource {
     let batch =
       "{\"Changes\":[{\"Action\":\"UPSERT\",\"ResourceRecordSet\":{\"Name\":\(quoted(name)),"
       + "\"Type\":\"A\",\"TTL\":60,\"ResourceRecords\":[\(records)]}}]}"
-    return """
+    return renderScript(
+      """
       set -e
       \(ScriptLibrary.awsCLI(region: region))
       change=$(aws route53 change-resource-record-sets --hosted-zone-id \(shellQuoted(zone)) \\
         --change-batch \(shellQuoted(batch)) --query ChangeInfo.Id --output text)
       aws route53 wait resource-record-sets-changed --id "$change"
-      """
+      """)
   }
 }

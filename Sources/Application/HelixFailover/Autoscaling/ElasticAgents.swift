@@ -31,7 +31,7 @@ struct ElasticAgents: Resource {
 
   /// The script that the servers run every minute.
   static var timerScript: String {
-    renderScript(.deleteElasticNodes, ["label": ElasticGroup.key])
+    renderScript(.deleteElasticNodes(label: ElasticGroup.key))
   }
 
   let group: ElasticGroup
@@ -125,19 +125,21 @@ struct ElasticAgents: Resource {
 
   private func publishInstructions(_ script: JoinScript) -> [Instruction] {
     // Pipe through `cat`, because the script's stdin is a socket and cannot be opened as /dev/stdin.
-    let store = """
+    let store = renderScript(
+      """
       \(awsCLI)
       cat | aws secretsmanager put-secret-value --secret-id \(template.joinSecret) --secret-string file:///dev/stdin
-      """
+      """)
     // Suspend AZRebalance, which would terminate nodes without draining them (kubernetes/autoscaler#1744), and
     // ReplaceUnhealthy, which would delete the volumes of a hung node. Raising the minimum size also raises the desired
     // capacity (botocore's description of UpdateAutoScalingGroup).
-    let resize = """
+    let resize = renderScript(
+      """
       \(awsCLI)
       set -- --auto-scaling-group-name \(template.groupName(ElasticGroup.name))
       aws autoscaling suspend-processes "$@" --scaling-processes ReplaceUnhealthy AZRebalance &&
         aws autoscaling update-auto-scaling-group "$@" --min-size \(group.minimum)
-      """
+      """)
     return [
       .feed(StdinScript("store the join script", script: store, input: script.script)),
       .run(titled: "set the minimum size of the elastic group", resize),

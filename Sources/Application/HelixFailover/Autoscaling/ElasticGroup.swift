@@ -61,7 +61,7 @@ struct ElasticGroup: Sendable {
   static func deleteJoinTokensInstruction(_ api: KubernetesAPI) -> Instruction {
     .run(
       titled: "delete earlier join tokens of the elastic group",
-      renderScript(.deleteElasticTokens(kubectl: api.kubectl), ["description": tokenDescription]))
+      renderScript(.deleteElasticTokens(description: tokenDescription, kubectl: api.kubectl)))
   }
 
   /// Returns the phase that deletes the autoscaler and the join token; nil if the cluster has no autoscaler.

@@ -40,11 +40,12 @@ struct ElasticInstances: Sendable {
     let starts = stopped.filter { !stranded.contains($0) }.map { (id: String) -> Instruction in
       .run(
         titled: "start \(id)",
-        """
-        \(ScriptLibrary.awsCLI(region: region))
-        aws ec2 wait instance-stopped --instance-ids \(shellQuoted(id)) &&
-          aws ec2 start-instances --instance-ids \(shellQuoted(id))
-        """)
+        renderScript(
+          """
+          \(ScriptLibrary.awsCLI(region: region))
+          aws ec2 wait instance-stopped --instance-ids \(shellQuoted(id)) &&
+            aws ec2 start-instances --instance-ids \(shellQuoted(id))
+          """))
     }
     guard !starts.isEmpty else { return nil }
     return PhaseChange(

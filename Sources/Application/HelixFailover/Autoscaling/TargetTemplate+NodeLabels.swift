@@ -25,7 +25,7 @@ extension TargetTemplate {
     }
     let list: String = "[\(tags.joined(separator: ", "))]"
     return renderScript(
-      .awsLabelGroup(awsCLI: .awsCLI(region: target.region.value)),
-      ["group": group, "prefix": prefix, "tags": list])
+      .awsLabelGroup(
+        group: group, prefix: prefix, tags: list, awsCLI: .awsCLI(region: target.region.value)))
   }
 }

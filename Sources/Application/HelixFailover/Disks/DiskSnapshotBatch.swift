@@ -42,15 +42,13 @@ struct DiskSnapshotBatch {
       Instruction.run(
         titled: "start a snapshot of \(disk.id)",
         renderScript(
-          .awsSnapshotDisk(awsCLI: awsCLI),
-          ["volume": disk.id, "tags": tagSpecifications(of: disk)]))
+          .awsSnapshotDisk(volume: disk.id, tags: tagSpecifications(of: disk), awsCLI: awsCLI)))
     }
     let filter = "Name=tag:\(DiskSnapshot.batchTag),Values=\(id)"
     let volumes: String = disks.map(\.id).joined(separator: " ")
     let ended = Wait(
       "the disk snapshots of \(targetName) are complete",
-      script: renderScript(
-        .awsSnapshotsEnded(awsCLI: awsCLI), ["filter": filter, "volumes": volumes]),
+      script: renderScript(.awsSnapshotsEnded(filter: filter, volumes: volumes, awsCLI: awsCLI)),
       timeout: 86_400, interval: 15
     ).backingOff()
     return PhaseChange(

@@ -79,24 +79,22 @@ struct DrillFirewall: Resource {
 
   static func rulesScript(allowing destinations: [String]) -> String {
     renderScript(
-      .drillFirewall,
-      ["destinations": destinations.joined(separator: " "), "started": startTimeFile])
+      .drillFirewall(destinations: destinations.joined(separator: " "), started: startTimeFile))
   }
 
   var exemptionsScript: String {
     let velero: String = veleroNamespace ?? ""
     return renderScript(
-      .drillExemptions,
-      [
-        "node": nodeName, "kubeconfig": kubeconfig, "velero": velero, "started": Self.startTimeFile,
-      ])
+      .drillExemptions(
+        node: nodeName, kubeconfig: kubeconfig, velero: velero, started: Self.startTimeFile))
   }
 
   private var activationInstructions: [Instruction] {
     [
       .run(
         titled: "install nftables",
-        "\(ScriptLibrary.packageChange)\ncommand -v nft || helix_install_packages nftables"),
+        renderScript(
+          "\(ScriptLibrary.packageChange)\ncommand -v nft || helix_install_packages nftables")),
       .run(
         titled: "start the firewall",
         """

@@ -13,7 +13,7 @@ enum DrillReport {
     let namespace: String = veleroNamespace ?? ""
     return Fact<String>(
       "failover-drill-report",
-      command: renderScript(.drillReportFact(kubectl: api.kubectl), ["velero": namespace]),
+      command: .drillReportFact(velero: namespace, kubectl: api.kubectl),
       parse: { (answer) throws(Diagnostic) in
         if let failure = answer.failure { throw failure }
         return answer.output

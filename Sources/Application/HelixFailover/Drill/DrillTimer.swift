@@ -23,7 +23,7 @@ struct DrillTimer: Resource {
   ///
   /// It is not a phase, because it runs at the same time as the phases.
   static let renewal: FactRequest = Fact<Bool>(
-    "drill-timer", command: script("renew"),
+    "drill-timer", command: Script(script("renew")),
     parse: { (answer) throws(Diagnostic) in answer.status == 0 }, summary: { "\($0)" }
   ).request
 
@@ -70,7 +70,7 @@ struct DrillTimer: Resource {
   }
 
   static func script(_ action: String) -> String {
-    renderScript(.drillTimer, ["action": action, "directory": DrillFirewall.directory])
+    renderScript(.drillTimer(action: action, directory: DrillFirewall.directory))
   }
 }
 

@@ -32,9 +32,8 @@ struct ECSState: Sendable {
   static func fact(_ template: TargetTemplate) -> Fact<ECSState> {
     Fact<ECSState>(
       "aws-ecs:\(template.name)",
-      command: renderScript(
-        .ecsStateFact(awsCLI: .awsCLI(region: template.target.region.value)),
-        ["cluster": template.name]),
+      command: .ecsStateFact(
+        cluster: template.name, awsCLI: .awsCLI(region: template.target.region.value)),
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.parseResponses(answer, count: 3)
         let tags = (answers[0].mapping?["tags"]?.list ?? []).compactMap(\.mapping)
@@ -56,8 +55,9 @@ extension TargetTemplate {
   /// Returns the script that succeeds once a service has the given number of healthy tasks.
   func serviceStableScript(_ service: String, tasks: Int) -> String {
     renderScript(
-      .ecsServiceStable(awsCLI: .awsCLI(region: target.region.value)),
-      ["cluster": name, "service": service, "wanted": tasks])
+      .ecsServiceStable(
+        cluster: name, service: service, wanted: tasks, awsCLI: .awsCLI(region: target.region.value)
+      ))
   }
 }
 

@@ -147,7 +147,7 @@ private struct ECSServices: TargetServices {
   }
 
   private func ecsInstruction(_ title: String, _ call: String) -> Instruction {
-    .run(titled: title, "\(awsCLI)\naws ecs \(call)")
+    .run(titled: title, renderScript("\(awsCLI)\naws ecs \(call)"))
   }
 
   private func tagInstruction(_ key: String, _ value: String, _ state: ECSState) -> Instruction {
@@ -176,12 +176,13 @@ private struct ECSServices: TargetServices {
   ///
   /// The API is eventually consistent (botocore's description of RunTask).
   private func waitForClaim(replacing earlier: String?) -> Instruction {
-    let script = """
+    let script = renderScript(
+      """
       \(awsCLI)
       claim=$(aws ecs describe-clusters --clusters \(cluster) --include TAGS --output text \\
         --query "clusters[0].tags[?key=='\(ECSState.usageTag)'] | [0].value") &&
         [ "$claim" != \(shellQuoted(earlier ?? "None")) ]
-      """
+      """)
     return .wait(Wait.onEC2("ECS reports the change", script: script, timeout: 300, interval: 1))
   }
 

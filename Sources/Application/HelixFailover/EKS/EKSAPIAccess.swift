@@ -79,8 +79,8 @@ struct EKSAPIAccess: Resource {
 
   private func updateStep(_ wanted: [String]) -> Step {
     let script = renderScript(
-      .eksSetAPIAccess(awsCLI: .awsCLI(region: region)),
-      ["cluster": template.name, "networks": flowList(wanted)])
+      .eksSetAPIAccess(
+        cluster: template.name, networks: flowList(wanted), awsCLI: .awsCLI(region: region)))
     return step(
       "update", "set the networks that reach the API of \(template.name)", on: .aws, run: script,
       timeout: 3600)

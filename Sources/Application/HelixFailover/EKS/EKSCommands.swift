@@ -14,12 +14,13 @@ struct EKSCommands {
   ///
   /// It prints `true` on success, or the error from `helix_aws` on failure.
   var kubeconfigScript: String {
-    """
-    \(awsCLI)
-    written=$(helix_aws eks update-kubeconfig --name \(cluster) --alias \(cluster) \\
-      --kubeconfig \(shellQuoted(URL(filePath: target.kubeconfig).absoluteURL.path))) && written=true
-    printf '%s\\n' "$written"
-    """
+    renderScript(
+      """
+      \(awsCLI)
+      written=$(helix_aws eks update-kubeconfig --name \(cluster) --alias \(cluster) \\
+        --kubeconfig \(shellQuoted(URL(filePath: target.kubeconfig).absoluteURL.path))) && written=true
+      printf '%s\\n' "$written"
+      """)
   }
 
   func setUsageTag(_ use: EKSState.UsageState?, _ state: EKSState) -> Instruction {
@@ -28,7 +29,7 @@ struct EKSCommands {
       use.map { "tag-resource --tags \(tag)=\($0.rawValue)" } ?? "untag-resource --tag-keys \(tag)"
     return .run(
       titled: "set the tag \(tag)",
-      "\(awsCLI)\naws eks \(call) --resource-arn \(shellQuoted(state.arn ?? ""))")
+      renderScript("\(awsCLI)\naws eks \(call) --resource-arn \(shellQuoted(state.arn ?? ""))"))
   }
 
   /// The size of a node group.
@@ -53,20 +54,20 @@ struct EKSCommands {
     .run(
       titled: "set the size of node group \(group) to \(size)",
       renderScript(
-        .eksScaleNodes(awsCLI: awsCLI),
-        ["cluster": cluster, "group": group, "size": size.description]))
+        .eksScaleNodes(cluster: cluster, group: group, size: size.description, awsCLI: awsCLI)))
   }
 
   /// Returns the instructions that start the fixed nodes, and wait until `size` nodes are ready.
   func startNodes(awaiting size: Int) -> [Instruction] {
     let ready = Wait(
       "\(size) nodes of \(cluster) are ready",
-      script: """
+      script: renderScript(
+        """
         \(target.api.kubectl)
         states=$(helix_kubectl get nodes -l '!\(ElasticGroup.key)' \\
           -o 'jsonpath={range .items[*]}{.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}') || exit
         [ "$(printf '%s\\n' "$states" | grep -cx True)" -ge \(size) ]
-        """, timeout: 900, interval: 5)
+        """), timeout: 900, interval: 5)
     return [
       scale(TargetTemplate.fixedNodeGroupPrefix, to: .full),
       waitForInstances(of: TargetTemplate.fixedNodeGroupPrefix, "running", are: size),
@@ -87,12 +88,13 @@ struct EKSCommands {
     .wait(
       Wait.onEC2(
         "node group \(group) of \(cluster) has \(count) instances",
-        script: """
+        script: renderScript(
+          """
           \(awsCLI)
           [ "$(aws ec2 describe-instances --filters Name=tag:eks:cluster-name,Values=\(cluster) \\
             'Name=tag:eks:nodegroup-name,Values=\(group)-*' Name=instance-state-name,Values=\(states) \\
             --query 'length(Reservations[].Instances[])')" \(count == 0 ? "=" : "-ge") \(count) ]
-          """, timeout: 1800, interval: 5))
+          """), timeout: 1800, interval: 5))
   }
 
   /// The instructions that install the EKS add-ons.
@@ -104,11 +106,12 @@ struct EKSCommands {
       // the new nodes.
       let active = Wait.onEC2(
         "add-on \(addon) is active",
-        script: """
+        script: renderScript(
+          """
           \(awsCLI)
           [ "$(aws eks describe-addon --cluster-name \(cluster) --addon-name \(addon) --query addon.status)" = '"ACTIVE"' ]
-          """, timeout: 900, interval: 5)
-      let script = renderScript(.eksAddAddon(awsCLI: awsCLI), ["cluster": cluster, "addon": addon])
+          """), timeout: 900, interval: 5)
+      let script = renderScript(.eksAddAddon(cluster: cluster, addon: addon, awsCLI: awsCLI))
       return [.run(titled: "add \(addon)", script), .wait(active)]
     }
   }
@@ -127,11 +130,12 @@ struct EKSCommands {
         "provisioner": "ebs.csi.aws.com", "volumeBindingMode": "WaitForFirstConsumer",
         "allowVolumeExpansion": true, "parameters": ["type": "gp3", "encrypted": "true"],
       ]
-      let script = """
+      let script = renderScript(
+        """
         \(target.api.kubectl)
         found=$(helix_kubectl get storageclass \(shellQuoted(name)) --ignore-not-found -o name </dev/null)
         [ -n "$found" ] || helix_kubectl create -f -
-        """
+        """)
       return .feed(
         StdinScript("create StorageClass \(name)", script: script, input: TemplateText(object.json))
       )
@@ -160,10 +164,8 @@ struct EKSCommands {
     ]
     let balancer: ManifestValue = ["metadata": ["labels": [EKSLoadBalancers.label: "true"]]]
     return renderScript(
-      .eksApplyManifests(kubectl: api.kubectl),
-      [
-        "path": path, "program": program, "inventory": inventory,
-        "location_patch": location.json, "balancer_patch": balancer.json,
-      ])
+      .eksApplyManifests(
+        path: path, program: program, inventory: inventory, locationPatch: location.json,
+        balancerPatch: balancer.json, kubectl: api.kubectl))
   }
 }

@@ -39,10 +39,11 @@ struct EKSLoadBalancers {
   var deletionInstructions: [Instruction] {
     let deleted = Wait(
       "the load balancers are deleted",
-      script: """
+      script: renderScript(
+        """
         \(api.kubectl)
         left=$(helix_kubectl get services -A -l \(Self.label) -o name) && [ -z "$left" ]
-        """, timeout: 600, interval: 3)
+        """), timeout: 600, interval: 3)
     return [
       api.run(
         ["delete", "services", "-A", "-l", Self.label, "--wait=false"],

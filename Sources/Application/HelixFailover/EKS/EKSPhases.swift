@@ -132,8 +132,8 @@ struct EKSPhases {
     let deleted = Wait(
       "the restored namespaces and their volumes are deleted",
       script: renderScript(
-        .eksNamespacesDeleted(kubectl: api.kubectl),
-        ["namespaces": namespaces.joined(separator: " ")]), timeout: 1800, interval: 3)
+        .eksNamespacesDeleted(namespaces: namespaces.joined(separator: " "), kubectl: api.kubectl)),
+      timeout: 1800, interval: 3)
     // The EBS driver needs a node to delete volumes. Delete the namespaces before starting that node, so that their
     // pods do not start.
     let deletion = api.run(

@@ -53,7 +53,7 @@ struct EKSSite: SitePlatform {
   /// Writes the target's kubeconfig, and reads a fact that uses it.
   func read<Value>(_ fact: Fact<Value>) async throws -> Value {
     let writing = Fact<Bool>(
-      "aws-eks-kubeconfig", command: EKSCommands(target: target).kubeconfigScript,
+      "aws-eks-kubeconfig", command: Script(EKSCommands(target: target).kubeconfigScript),
       parse: { (answer) throws(Diagnostic) in
         try AWSCommand.parseResponses(answer, count: 1).isEmpty
       },

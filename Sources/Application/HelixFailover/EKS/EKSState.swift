@@ -41,9 +41,8 @@ struct EKSState: Sendable {
   static func fact(_ template: TargetTemplate) -> Fact<EKSState> {
     Fact<EKSState>(
       "aws-eks:\(template.name)",
-      command: renderScript(
-        .eksStateFact(awsCLI: .awsCLI(region: template.target.region.value)),
-        ["cluster": template.name]),
+      command: .eksStateFact(
+        cluster: template.name, awsCLI: .awsCLI(region: template.target.region.value)),
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.parseResponses(answer, count: 2)
         let (cluster, instances) = (answers[0].mapping, answers[1].list ?? [])

@@ -82,7 +82,7 @@ struct NamespaceRestore: ModifierRules {
 
   /// Returns the script that deletes the pods that hang in Velero's init container after a verified restore.
   static func waitingPodDeletionScript(in namespaces: [String], _ api: KubernetesAPI) -> String {
-    renderScript(.deleteWaitingPods(kubectl: api.kubectl), arguments: namespaces)
+    renderScript(.deleteWaitingPods(arguments: namespaces, kubectl: api.kubectl))
   }
 
   /// The rule that keeps Services off the internet.

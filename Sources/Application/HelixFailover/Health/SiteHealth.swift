@@ -75,8 +75,9 @@ struct SiteHealth {
 
   private func script(_ subject: String, _ rows: [String] = []) -> String {
     renderScript(
-      .siteHealth(kubectl: api.kubectl),
-      ["subject": subject, "program": renderScript(.siteHealthAwk)], arguments: rows)
+      .siteHealth(
+        subject: subject, program: renderScript(.siteHealthAwk), arguments: rows,
+        kubectl: api.kubectl))
   }
 
   private func wait(_ condition: String, _ script: String, timeout: Int, remedy: Remedy) -> Wait {
@@ -91,7 +92,7 @@ struct SiteHealth {
 
   private static func linesFact(_ id: String, _ script: String) -> Fact<[String]> {
     Fact<[String]>(
-      id, command: script,
+      id, command: Script(script),
       parse: { (answer) throws(Diagnostic) in
         if let failure = answer.failure { throw failure }
         guard answer.status == 0 || answer.status == 1 else {

@@ -8,11 +8,11 @@ import HelixPlan
 /// `ClusterRecord.isHookPending`, it outlasts a record repair and a move to another site.
 enum HookMark {
   private static func script(_ action: String) -> String {
-    renderScript(.hookMark, ["action": action])
+    renderScript(.hookMark(action: action))
   }
 
   static let fact = Fact<Bool>(
-    "failover-hook-mark", command: script("read"),
+    "failover-hook-mark", command: Script(script("read")),
     parse: { (answer) throws(Diagnostic) in
       guard answer.status == 0 else {
         throw Diagnostic("cannot determine whether the hook has run")

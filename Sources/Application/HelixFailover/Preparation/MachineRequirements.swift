@@ -40,7 +40,7 @@ struct MachineRequirements: Resource {
     let required: String = (node.requiredFiles + parameters).joined(separator: " ")
     return Fact<[String]>(
       "k3s-requirements",
-      command: renderScript(.missingRequirementsFact, ["required": required]),
+      command: .missingRequirementsFact(required: required),
       parse: { (answer) throws(Diagnostic) in FactLines(answer.output).all("missing") },
       summary: { $0.joined(separator: ", ") })
   }

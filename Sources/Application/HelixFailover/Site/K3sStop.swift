@@ -69,7 +69,7 @@ struct K3sStop: Resource {
   func stop(activeSite: SiteName) -> Instruction {
     .run(
       titled: "stop k3s and all containers",
-      renderScript(.fenceHost, ["active_site": activeSite.rawValue], arguments: cleanup.arguments))
+      renderScript(.fenceHost(activeSite: activeSite.rawValue, arguments: cleanup.arguments)))
   }
 }
 
@@ -98,7 +98,7 @@ struct StoredGeneration: Resource {
           // Ignore write errors, because a full or read-only disk must not prevent a failover.
           step(
             "write", "store the generation of the cluster record on \(host)", on: host,
-            run: "\(ScriptLibrary.siteGeneration)\nremember \(generation) || true")
+            run: renderScript("\(ScriptLibrary.siteGeneration)\nremember \(generation) || true"))
         ]))
   }
 }

@@ -108,7 +108,7 @@ struct SiteCheck: Resource {
 extension SiteCheckFiles {
   /// Returns the text of the check script for a site's servers.
   static func text(at site: SiteName, cleanup: NetworkCleanup = .withoutEndpoint) -> String {
-    let script = renderScript(.siteCheck, ["here": site.rawValue], arguments: cleanup.arguments)
+    let script = renderScript(.siteCheck(here: site.rawValue, arguments: cleanup.arguments))
     return """
       # Checks whether this server's site is the active one; \(GeneratedFile.marker)
       # usage: place-check [leave]

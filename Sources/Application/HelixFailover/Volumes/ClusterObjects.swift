@@ -92,9 +92,8 @@ struct ClusterObjects: Sendable {
       + AdmissionWebhooks.template + ClusterOperators.template + WorkloadPlacement.template
     return Fact<ClusterObjects>(
       "failover-objects",
-      command: renderScript(
-        .volumeObjectsFact(kubectl: api.kubectl, ciliumSettings: CiliumSettings.library),
-        ["template": template]),
+      command: .volumeObjectsFact(
+        template: template, kubectl: api.kubectl, ciliumSettings: CiliumSettings.library),
       parse: { (answer) throws(Diagnostic) in try ClusterObjects(answer, from: api) },
       summary: { "\($0.volumes.count) node-bound volumes" })
   }

@@ -7,7 +7,7 @@ extension KubernetesAPI {
   init(kubeconfig: String) {
     self.init(
       host: .aws,
-      kubectl: ScriptLibrary(.eksKubectl, ["helix_kubeconfig": kubeconfig]))
+      kubectl: ScriptLibrary(.eksKubectl(kubeconfig: kubeconfig)))
   }
 
   var isEKS: Bool { host == .aws }

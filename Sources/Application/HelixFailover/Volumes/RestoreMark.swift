@@ -22,12 +22,12 @@ enum RestoreMark: String, Sendable {
   var isPending: Bool { self != .intended }
 
   private static func script(_ action: String) -> String {
-    renderScript(.restoreMark, ["action": action, "mark_path": path])
+    renderScript(.restoreMark(action: action, markPath: path))
   }
 
   /// The fact that reads the mark; nil if there is none.
   static let fact = Fact<RestoreMark?>(
-    "failover-restore-mark", command: script("read"),
+    "failover-restore-mark", command: Script(script("read")),
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       return lines.has("mark") ? lines["mark"].flatMap(RestoreMark.init) ?? .unpaused : nil

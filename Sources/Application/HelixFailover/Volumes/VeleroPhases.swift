@@ -53,11 +53,10 @@ struct VeleroPhases {
   static func waitWhileProgressing(_ backup: ObjectName, _ api: KubernetesAPI) -> Wait {
     let minutes = 10
     let script = renderScript(
-      .veleroBackupSettled(kubectl: api.kubectl),
-      [
-        "namespace": backup.namespace, "backup": backup.name, "limit": minutes * 60,
-        "final_phases": VeleroObjects.finalPhases.joined(separator: " "),
-      ])
+      .veleroBackupSettled(
+        namespace: backup.namespace, backup: backup.name,
+        finalPhases: VeleroObjects.finalPhases.joined(separator: " "), limit: minutes * 60,
+        kubectl: api.kubectl))
     return Wait(
       "Velero has finished Backup \(backup.name), or made no progress for \(minutes) minutes",
       script: script, timeout: 86_400, interval: 5)
@@ -67,8 +66,8 @@ struct VeleroPhases {
   var runningPodsPhase: PhaseChange? {
     guard !volumes.isEmpty else { return nil }
     let script = renderScript(
-      .claimsMounted(kubectl: objects.api.kubectl),
-      ["claims": volumes.map { "\($0.claim)" }.joined(separator: " ")])
+      .claimsMounted(
+        claims: volumes.map { "\($0.claim)" }.joined(separator: " "), kubectl: objects.api.kubectl))
     return PhaseChange(
       type: "backup", title: "wait for the pods of the volumes", host: objects.api.host,
       reason: "Velero backs up only the volumes of running pods",
@@ -95,7 +94,7 @@ struct VeleroPhases {
       Wait(
         "Velero's node agent runs on every ready node",
         script: renderScript(
-          .veleroAgentsReady(kubectl: objects.api.kubectl), ["namespace": namespace]),
+          .veleroAgentsReady(namespace: namespace, kubectl: objects.api.kubectl)),
         timeout: 900, interval: 2)
     ]
     // Wait for Velero to sync the location, because the etcd snapshot may predate the newest backup
@@ -188,8 +187,9 @@ struct VeleroPhases {
   /// Returns the phase that deletes the pods and the ConfigMap of every Restore that helix-infra has created.
   var cleanupPhase: PhaseChange {
     let script = renderScript(
-      .veleroCleanup(kubectl: objects.api.kubectl),
-      ["namespace": namespace, "label": VeleroRestore.label, "restore": restoreName ?? ""])
+      .veleroCleanup(
+        namespace: namespace, label: VeleroRestore.label, restore: restoreName ?? "",
+        kubectl: objects.api.kubectl))
     return PhaseChange(
       type: "volumes", title: "delete the pods of the restore", host: objects.api.host,
       reason: "the files are restored",
@@ -216,11 +216,12 @@ struct VeleroPhases {
   private func pollingScript(
     reading field: String, of kind: String, _ name: String, _ branches: String
   ) -> String {
-    """
-    \(objects.api.kubectl)
-    value=$(helix_kubectl -n \(shellQuoted(namespace)) get \(kind.lowercased())s.velero.io \\
-      \(shellQuoted(name)) -o 'jsonpath={.status.\(field)}') || exit
-    case $value in \(branches) ;; esac
-    """
+    renderScript(
+      """
+      \(objects.api.kubectl)
+      value=$(helix_kubectl -n \(shellQuoted(namespace)) get \(kind.lowercased())s.velero.io \\
+        \(shellQuoted(name)) -o 'jsonpath={.status.\(field)}') || exit
+      case $value in \(branches) ;; esac
+      """)
   }
 }

@@ -46,8 +46,7 @@ struct MissedPods: Sendable {
     let lines: String = selectors.uniqued().joined(separator: "\n")
     return Fact<MissedPods>(
       "failover-missed-pods",
-      command: renderScript(
-        .webhookPodsFact, ["selectors": lines, "template": ObjectRow<Column>.template]),
+      command: .webhookPodsFact(selectors: lines, template: ObjectRow<Column>.template),
       parse: { (answer) throws(Diagnostic) in
         guard answer.status == 0 else { throw Diagnostic("cannot list the pods of the cluster") }
         var pods: [(name: ObjectName, obstacle: Obstacle?)] = []

@@ -20,11 +20,8 @@ struct WebhookPause {
 
   private static func policyScript(_ action: String, _ configurations: [String]) -> String {
     renderScript(
-      .webhookPolicy,
-      [
-        "operation": action, "configurations": configurations.joined(separator: " "),
-        "marker": marker,
-      ])
+      .webhookPolicy(
+        operation: action, configurations: configurations.joined(separator: " "), marker: marker))
   }
 
   let objects: ClusterObjects
@@ -82,7 +79,7 @@ struct WebhookPause {
       backends(of: webhook).contains { $0.isActive || $0.resumePatch != nil }
     }.compactMap { $0.service?.description }.uniqued()
     let wait = renderScript(
-      .webhooksServing, ["services": services.joined(separator: " "), "limit": limit])
+      .webhooksServing(services: services.joined(separator: " "), limit: limit))
     let configurations = round.map(\.configuration).uniqued()
     let fields = configurations.map { FieldChange($0, before: "paused") }
     let instructions: [Instruction] = [

@@ -10,7 +10,7 @@ struct Markup: ExpressibleByStringInterpolation {
   init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
 
   /// Creates markup from one of the program's own resources.
-  init(resource: Script) { html = resource.source }
+  init(resource: ScriptSource) { html = resource.text }
 
   struct StringInterpolation: StringInterpolationProtocol {
     fileprivate var html = ""

@@ -42,7 +42,7 @@ struct ReportPage {
 
   /// The Content Security Policy, which blocks all requests and allows only the page's own script.
   private static var contentSecurityPolicy: String {
-    let digest: [UInt8] = sha256Digest(of: Array(Script.reportJs.source.utf8))
+    let digest: [UInt8] = sha256Digest(of: Array(ScriptSource.reportJs.text.utf8))
     return
       "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-\(Base64.encode(digest))'"
   }

@@ -21,7 +21,7 @@ package enum JoinDiagnosis {
     urgentPrefix: CrashLoop.marker, logCommand: .logs(of: hostPlaceholder))
 
   private static let script =
-    "\(ScriptLibrary.hostSettings)\n\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence"
+    renderScript("\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence")
 
   /// The crash loop marker that early builds of version 0.1 wrote to saved plans and to rollback records on hosts.
   private static let legacyMarker = "helix-infra: k3s has ended again and again"
@@ -324,9 +324,5 @@ package enum JoinDiagnosis {
 extension ScriptLibrary {
   /// Defines `helix_k3s_evidence` and `helix_keep_waiting`.
   package static let k3sJournal = ScriptLibrary(
-    .k3sJournal,
-    [
-      "helix_loop_marker": CrashLoop.marker,
-      "helix_note_prefix": Command.notePrefix,
-    ])
+    .k3sJournal(loopMarker: CrashLoop.marker, notePrefix: Command.notePrefix))
 }

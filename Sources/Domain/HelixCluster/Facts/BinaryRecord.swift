@@ -4,7 +4,8 @@ package import HelixPlan
 /// The checksum of the k3s binary that apply stores on a node, so that plans need not read the file.
 package enum BinaryRecord {
   /// A script that hashes the binary and records the result, and exits if the binary is damaged.
-  package static let verifyScript = "\(ScriptLibrary.verifyBinary)\nhelix_verify_binary || exit 1"
+  package static let verifyScript = renderScript(
+    "\(ScriptLibrary.verifyBinary)\nhelix_verify_binary || exit 1")
 
   /// The instruction that runs `verifyScript`, for steps that stop k3s some time before it starts again.
   package static let verify = Instruction.run(titled: "verify the k3s binary", verifyScript)

@@ -42,8 +42,8 @@ package struct CertificateExpiries: Sendable, Hashable {
     ]), setup: unitCache, parse: parse,
     summary: { $0.earliest.map { "expire on \($0.expiryDate)" } ?? "none" })
 
-  private static func command(_ files: [String]) -> String {
-    renderScript(.certificatesFact, ["helix_files": files.joined(separator: " ")])
+  private static func command(_ files: [String]) -> Script {
+    .certificatesFact(files: files.joined(separator: " "))
   }
 
   private static let directories = [

@@ -74,8 +74,8 @@ extension InstalledConfig {
       summary: \.summary)
   }
 
-  private static let command: String = renderScript(
-    .configFact, ["helix_adopted_line": InstalledConfigAccess.preservedModeHeader])
+  private static let command: Script = .configFact(
+    adoptedLine: InstalledConfigAccess.preservedModeHeader)
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledConfig {

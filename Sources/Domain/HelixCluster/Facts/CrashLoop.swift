@@ -16,11 +16,7 @@ package struct CrashLoop: Sendable, Hashable {
 }
 
 extension ScriptLibrary {
-  /// Defines `helix_crash_loop` and `helix_is_crash_looping`.
-  package static let crashLoop = ScriptLibrary(
-    .crashLoop,
-    [
-      "helix_loop_program": renderScript(.crashLoopAwk),
-      "helix_fatal_program": renderScript(.fatalLineAwk),
-    ])
+  package static let crashLoop = ScriptLibrary(.crashLoop(loopProgram: renderScript(.crashLoopAwk)))
+  package static let crashCause = ScriptLibrary(
+    .crashCause(fatalProgram: renderScript(.fatalLineAwk)))
 }

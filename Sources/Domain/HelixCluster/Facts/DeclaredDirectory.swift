@@ -15,7 +15,7 @@ package struct DeclaredDirectory: Sendable, Hashable {
     guard data != .standard else { return nil }
     return Fact<DeclaredDirectory>(
       "k3s-data-dir",
-      command: renderScript(.declaredDirectoryFact, ["helix_declared": data.path]),
+      command: .declaredDirectoryFact(declared: data.path),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard lines.has("end") else {

@@ -22,8 +22,8 @@ package enum EndpointProbe: Sendable, Hashable {
       })
   }
 
-  private static func command(_ targets: [String]) -> String {
-    renderScript(.endpointsFact, arguments: targets)
+  private static func command(_ targets: [String]) -> Script {
+    .endpointsFact(arguments: targets)
   }
 
   @Sendable

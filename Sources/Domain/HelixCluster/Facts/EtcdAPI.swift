@@ -6,8 +6,7 @@ package enum EtcdAPI {
   /// Returns a script that removes a node's etcd member, unless the member is a learner or still responds.
   package static func removalScript(ofMember node: String) -> String {
     "# remove the member \(node) from etcd\n"
-      + renderScript(
-        .removeEtcdMember, ["node": node, "node_pattern": node.replacing(".", with: #"\."#)])
+      + renderScript(.removeEtcdMember(node: node, nodePattern: node.replacing(".", with: #"\."#)))
   }
 }
 

@@ -17,6 +17,7 @@ package struct InstalledRegistries: Sendable, Hashable {
       "k3s-registries",
       command: """
         : inline
+        \(ScriptLibrary.checksums)
         \(ScriptLibrary.rawText)
         if [ -f \(K3sPaths.registries) ]; then
           stat -c 'mode %a %U' \(K3sPaths.registries)

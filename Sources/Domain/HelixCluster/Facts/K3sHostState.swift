@@ -126,8 +126,8 @@ extension K3sHostState {
     id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache,
     redaction: SettingsRedaction.standard)
 
-  private static func command(listingUpgrades: Bool) -> String {
-    renderScript(.hostStateFact, ["helix_lists_upgrades": listingUpgrades])
+  private static func command(listingUpgrades: Bool) -> Script {
+    .hostStateFact(listsUpgrades: listingUpgrades)
   }
 
   @Sendable

@@ -3,5 +3,5 @@ import HelixModel
 /// The etcd quorum check that runs on servers during an apply.
 package enum K3sQuorum {
   /// The script that prints the status parsed by `EtcdStatus`.
-  static let script = renderScript(.quorumStatus, ["helix_voter_cell": EtcdMember.jsonPath])
+  static let script = renderScript(.quorumStatus(voterCell: EtcdMember.jsonPath))
 }

@@ -124,7 +124,7 @@ package struct MachineFacts: Sendable, Hashable {
 
   private static let binaryDirectory = "/usr/local/bin"
 
-  private static let command = renderScript(.machineFact)
+  private static let command: Script = .machineFact
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> MachineFacts {

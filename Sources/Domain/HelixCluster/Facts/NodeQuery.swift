@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 
 /// Gathers all facts about the cluster's nodes with a single `kubectl get nodes` call.
 package enum NodeQuery {
@@ -6,5 +6,5 @@ package enum NodeQuery {
   ///
   /// Facts pass it as their `batchScript` argument. For each fact, it prints the template's output followed by the
   /// marker `answered`. If the API does not return the list, it prints the marker `silent`.
-  package static let program: String = renderScript(.nodesQuery)
+  package static let program: Script = .nodesQuery
 }

@@ -37,7 +37,7 @@ package struct NodeList: Sendable, Hashable {
   package var nodes: [String: LiveNode]
 
   package static let fact = Fact<NodeList?>(
-    "k3s-nodes", command: template, batchScript: NodeQuery.program,
+    "k3s-nodes", command: Script(template), batchScript: NodeQuery.program,
     redaction: SettingsRedaction.standard, parse: parse,
     summary: { $0.map(\.summary) ?? "no response" })
 
@@ -45,12 +45,12 @@ package struct NodeList: Sendable, Hashable {
   ///
   /// The `init` command compares the arguments with the imported settings.
   package static let requestWithSecrets = FactRequest(
-    id: fact.request.id, command: template, batchScript: NodeQuery.program,
+    id: fact.request.id, command: Script(template), batchScript: NodeQuery.program,
     redaction: SettingsRedaction.disabled)
 
   /// A variant of the request that omits the node arguments, which are most of its output.
   package static let requestWithoutArguments = FactRequest(
-    id: fact.request.id, command: publicColumns + #"{"\n"}{end}"#,
+    id: fact.request.id, command: Script(publicColumns + #"{"\n"}{end}"#),
     batchScript: NodeQuery.program)
 
   private static let template =

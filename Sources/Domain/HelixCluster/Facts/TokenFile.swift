@@ -16,7 +16,7 @@ package struct TokenFile: Sendable, Hashable {
 
   package static let fact = Fact<TokenFile?>(
     "k3s-token",
-    command: renderScript(.tokenFact, ["helix_blank": "\u{A0}"]),
+    command: .tokenFact(blank: "\u{A0}"),
     parse: parse, summary: { $0.map(\.summary) ?? "absent" })
 
   @Sendable

@@ -59,13 +59,10 @@ package struct InstalledUnit: Sendable, Hashable {
   private static let serverFact: Fact<InstalledUnit> = fact(.server, .standard)
   private static let agentFact: Fact<InstalledUnit> = fact(.agent, .standard)
 
-  private static func command(_ role: K3sNodeRole) -> String {
-    renderScript(
-      .unitFact,
-      [
-        "helix_role": role.rawValue, "helix_default_service": role.service,
-        "helix_generated_mark": GeneratedFile.marker,
-      ], arguments: commands)
+  private static func command(_ role: K3sNodeRole) -> Script {
+    .unitFact(
+      role: role.rawValue, defaultService: role.service, generatedMark: GeneratedFile.marker,
+      arguments: commands)
   }
 
   @Sendable
@@ -129,7 +126,7 @@ package struct InstalledBinary: Sendable, Hashable {
 
   package static let fact = Fact<InstalledBinary?>(
     "k3s-binary",
-    command: renderScript(.binaryFact),
+    command: .binaryFact,
     parse: parse, summary: { $0.map(\.summary) ?? "absent" })
 
   @Sendable
@@ -165,14 +162,10 @@ package struct PortInUse: Sendable, Hashable {
       })
   }
 
-  private static func command(_ ports: [Int]) -> String {
+  private static func command(_ ports: [Int]) -> Script {
     let pairs = ports.map { "\(String($0, radix: 16, uppercase: true).zeroPadded(to: 4))=\($0)" }
-    return renderScript(
-      .portsFact,
-      [
-        "helix_ports": pairs.joined(separator: " "),
-        "helix_owners_program": renderScript(.portOwnersAwk),
-      ])
+    return .portsFact(
+      ports: pairs.joined(separator: " "), ownersProgram: renderScript(.portOwnersAwk))
   }
 
   @Sendable

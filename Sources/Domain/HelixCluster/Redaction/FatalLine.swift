@@ -11,11 +11,11 @@ struct FatalLine {
   private static let tokenOrArgumentName: TextPattern = TextPattern(
     /^(?:K10[0-9a-f]*::(?:[^:]*:)?)?(?:-*[a-z\-]+\+?=)?/)
   private static let password: TextPattern = TextPattern(/:[^\/].*@/)
-  private static let punctuation: TextPattern = TextPattern(/[ \t]*["'\\#}]|[,:] /)
+  private static let punctuation: TextPattern = TextPattern(#/[ \t]*["'\\#}]|[,:] /#)
   private static let tokenPassword: TextPattern = TextPattern(/::(?:server|node):[^ "\\]+/)
   private static let login: TextPattern = TextPattern(/[^ "\/:]+:[^ "\/]+@/)
 
-  /// Reads the records of crash-loop.sh.
+  /// Reads the records of crash-cause.sh.
   init(_ records: [String]) {
     line = records.values(ofRecords: "log").last ?? ""
     let values: [String] =

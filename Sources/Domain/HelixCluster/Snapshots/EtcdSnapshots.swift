@@ -74,13 +74,10 @@ package struct SnapshotList: Sendable, Hashable {
       ?? "\(cluster.dataDirectory(of: host, .server).database)/snapshots"
   }
 
-  private static func command(_ cluster: K3sCluster, _ host: HostName) -> String {
-    renderScript(
-      .snapshotsFact,
-      [
-        "helix_directory": directory(of: cluster, on: host),
-        "helix_lists_s3": cluster.serverSettings["etcd-s3"]?.texts == ["true"],
-      ])
+  private static func command(_ cluster: K3sCluster, _ host: HostName) -> Script {
+    .snapshotsFact(
+      directory: directory(of: cluster, on: host),
+      listsS3: cluster.serverSettings["etcd-s3"]?.texts == ["true"])
   }
 
   /// Returns a script that saves a snapshot and verifies that k3s wrote the file.
@@ -90,11 +87,9 @@ package struct SnapshotList: Sendable, Hashable {
     _ name: String, of cluster: K3sCluster, on host: HostName, requiresUpload: Bool = false
   ) -> String {
     renderScript(
-      .saveSnapshot,
-      [
-        "name": name, "directory": directory(of: cluster, on: host),
-        "prefix": pathPrefix(name, of: cluster, on: host), "requires_upload": requiresUpload,
-      ])
+      .saveSnapshot(
+        name: name, directory: directory(of: cluster, on: host),
+        prefix: pathPrefix(name, of: cluster, on: host), requiresUpload: requiresUpload))
   }
 
   package static func save(
@@ -112,7 +107,8 @@ package struct SnapshotList: Sendable, Hashable {
     -> String
   {
     let prefix = pathPrefix(name, of: cluster, on: host)
-    return "\(ScriptLibrary.newestSnapshot)\nhelix_newest_snapshot \(shellQuoted(prefix))"
+    return renderScript(
+      "\(ScriptLibrary.newestSnapshot)\nhelix_newest_snapshot \(shellQuoted(prefix))")
   }
 
   /// Returns the path prefix of the snapshots with the given name.

@@ -11,7 +11,7 @@ package enum S3Snapshots {
     .run(
       titled: "verify that k3s uploaded the snapshot to S3",
       renderScript(
-        .verifySnapshotUpload, ["prefix": SnapshotList.pathPrefix(name, of: cluster, on: host)]))
+        .verifySnapshotUpload(prefix: SnapshotList.pathPrefix(name, of: cluster, on: host))))
   }
 }
 
@@ -33,7 +33,7 @@ package struct SnapshotUploadStatus: Sendable, Hashable {
 
   package static let fact = Fact<SnapshotUploadStatus>(
     "k3s-copied-snapshot",
-    command: renderScript(.copiedSnapshotFact),
+    command: .copiedSnapshotFact,
     parse: parse, summary: { $0.savedAt.map(String.init) ?? "none" })
 
   @Sendable

@@ -78,7 +78,7 @@ extension NodeBinary {
   static func lastVersionFact(_ unit: K3sHostState.Unit) -> Fact<K3sVersion?> {
     Fact(
       "k3s-last-version",
-      command: renderScript(.lastVersionFact, ["unit": "\(unit.name).service"]),
+      command: .lastVersionFact(unit: "\(unit.name).service"),
       parse: { FactLines($0.output)["version"].flatMap { K3sVersion($0) } },
       summary: { $0?.description ?? "unknown" })
   }

@@ -1,6 +1,8 @@
-# Shell functions that make the fail-closed webhooks that run in the cluster fail open. They need kubectl.sh.
+# Shell functions that make the fail-closed webhooks that run in the cluster fail open.
 #
 # The API server calls no webhook for webhook configurations (k8s.io/apiserver, `IsExemptAdmissionConfigurationResource`).
+
+. kubectl.sh
 
 # `helix_set_webhooks pause|resume TYPE/NAME…` saves and relaxes the policies of the configurations, or restores them.
 helix_set_webhooks() (

@@ -16,11 +16,9 @@ package struct ChangeVerification {
   }
 
   private static let workloadsLibrary = ScriptLibrary(
-    .workloads,
-    [
-      "helix_baseline_program": renderScript(.workloadBaselineAwk),
-      "helix_comparison_program": renderScript(.workloadComparisonAwk),
-    ])
+    .workloads(
+      baselineProgram: renderScript(.workloadBaselineAwk),
+      comparisonProgram: renderScript(.workloadComparisonAwk)))
 
   private var checks: RolloutChecks { RolloutChecks(on: node, watch: watch) }
 
@@ -38,8 +36,8 @@ package struct ChangeVerification {
   package func osUpdateInstructions(service: String) -> (before: Instruction, after: Instruction) {
     func launch(_ title: String, watch: Int) -> Instruction {
       let script = renderScript(
-        .watchOSUpdate(verifyChange: library),
-        ["node": node.name, "unit": "\(service).service", "watch": watch])
+        .watchOSUpdate(
+          node: node.name, unit: "\(service).service", watch: watch, verifyChange: library))
       return .launch(BackgroundScript(title, script: script, timeout: timeout))
     }
     return (

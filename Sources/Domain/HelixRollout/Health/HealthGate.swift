@@ -6,7 +6,7 @@ import HelixSpec
 
 /// The health checks that a node must pass before the rollout moves to the next node.
 ///
-/// The checks are defined in Scripts/node-health.sh. The restart script also uses them to decide whether to roll back.
+/// The checks are defined in Scripts/*-health.sh. The restart script also uses them to decide whether to roll back.
 package struct HealthGate: Sendable {
   let node: K3sNode
   /// The version that the node must report, or nil to accept any version.
@@ -46,18 +46,18 @@ package struct HealthGate: Sendable {
     let condition = "\(service) is running on \(node.host)"
     let taints = node.cluster.startupTaints.joined(separator: " ")
     guard role == .agent, !taints.isEmpty else {
-      return wait(condition, calling: ["helix_service_is_active", unit])
+      return wait(condition, calling: ["helix_service_is_active", unit], of: .serviceHealth)
     }
     return wait(
       condition, calling: ["helix_agent_is_running", unit, node.name, taints] + kubeconfig,
-      using: [.kubectl, .nodeLease])
+      of: .nodeHealth)
   }
 
   private var leaseRenewed: Wait {
     wait(
       "the kubelet on \(node.name) has renewed its lease",
       calling: ["helix_kubelet_is_running", node.name, unit] + kubeconfig,
-      using: [.kubectl, .nodeLease])
+      of: .nodeLease)
   }
 
   /// The checks that run on the node itself, in startup order.
@@ -74,20 +74,18 @@ package struct HealthGate: Sendable {
   package var checksAfterReboot: [Wait] {
     let reported = wait(
       "the kubelet on \(node.host) has reported since the reboot",
-      calling: ["helix_node_reports_boot", node.name] + kubeconfig, using: [.kubectl, .nodeBoot])
+      calling: ["helix_node_reports_boot", node.name] + kubeconfig, of: .nodeBoot)
     var checks = localChecks
     checks.insert(reported, at: checks.count - 1)
     return checks
   }
 
-  /// Returns a `Wait` that polls a function from node-health.sh.
-  private func wait(
-    _ condition: String, calling call: [String], using libraries: [ScriptLibrary] = []
-  ) -> Wait {
-    let definitions = (libraries + [.nodeHealth]).map(\.description)
+  /// Returns a `Wait` that polls a function of a library.
+  private func wait(_ condition: String, calling call: [String], of library: ScriptLibrary) -> Wait
+  {
     let command = call.map(shellQuoted).joined(separator: " ")
     return Wait(
-      condition, script: (definitions + [command]).joined(separator: "\n"), timeout: Self.timeout,
+      condition, script: renderScript("\(library)\n\(command)"), timeout: Self.timeout,
       interval: 2, diagnosis: JoinDiagnosis.name
     ).backingOff()
   }
@@ -136,21 +134,21 @@ extension HealthGate {
 
 extension HealthGate {
   package var apiReady: Wait {
-    wait("the API on \(node.host) is ready", calling: ["helix_api_is_ready"], using: [.kubectl])
+    wait("the API on \(node.host) is ready", calling: ["helix_api_is_ready"], of: .nodeHealth)
   }
 
   /// The etcd health check, which always passes on a SQLite server.
   package var etcdIsHealthy: Wait {
     wait(
       "etcd on \(node.host) is healthy", calling: ["helix_datastore_is_healthy"],
-      using: [.dataDir, .http])
+      of: .serverHealth)
   }
 
   var serverReady: Wait {
     wait(
       "\(node.name) is \(readyDescription)\(versionSuffix)"
         + (usesSQLite ? "" : " and is a voting etcd member"),
-      calling: ["helix_server_is_ready"] + readinessArguments, using: [.dataDir, .kubectl])
+      calling: ["helix_server_is_ready"] + readinessArguments, of: .serverHealth)
   }
 }
 
@@ -169,7 +167,7 @@ extension HealthGate {
   package var nodeReady: Wait {
     var ready = wait(
       "\(node.name) is \(readyDescription)\(versionSuffix)",
-      calling: ["helix_node_is_ready"] + readinessArguments, using: [.kubectl])
+      calling: ["helix_node_is_ready"] + readinessArguments, of: .nodeHealth)
     // Disable the diagnosis, because it would read the server's journal instead of the node's journal.
     ready.diagnosis = nil
     return ready
@@ -179,7 +177,7 @@ extension HealthGate {
   private var kubeletReady: Wait {
     wait(
       "\(node.name) is \(readyDescription)\(versionSuffix), according to its own kubelet",
-      calling: ["helix_node_is_ready"] + readinessArguments + kubeconfig, using: [.kubectl])
+      calling: ["helix_node_is_ready"] + readinessArguments + kubeconfig, of: .nodeHealth)
   }
 }
 
@@ -190,10 +188,11 @@ extension CrashLoop {
   package static func recovery(of service: String, on host: HostName) -> Wait {
     Wait(
       "\(service) on \(host) has recovered from its crash loop",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.crashLoop)
         systemctl is-active --quiet \(shellQuoted("\(service).service")) &&
           ! helix_is_crash_looping \(shellQuoted(service))
-        """, timeout: HealthGate.timeout, interval: 2, diagnosis: JoinDiagnosis.name)
+        """), timeout: HealthGate.timeout, interval: 2, diagnosis: JoinDiagnosis.name)
   }
 }

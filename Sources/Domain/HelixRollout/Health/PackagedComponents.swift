@@ -31,8 +31,7 @@ package struct PackagedComponents {
   }
 
   private static func script(_ action: String) -> String {
-    renderScript(
-      .packagedComponents, ["action": action, "program": renderScript(.packagedComponentsAwk)])
+    renderScript(.packagedComponents(action: action, program: renderScript(.packagedComponentsAwk)))
   }
 
   private var componentsUnavailableError: Diagnostic {

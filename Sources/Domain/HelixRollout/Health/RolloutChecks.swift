@@ -13,8 +13,8 @@ package struct RolloutChecks: Sendable {
   /// Defines `helix_checks_before` and `helix_checks_poll`.
   var library: ScriptLibrary {
     ScriptLibrary(
-      .rolloutChecks, ["helix_checked_node": nodeName],
-      arguments: commands.flatMap { ["\($0.timeout)", $0.script] })
+      .rolloutChecks(
+        checkedNode: nodeName, arguments: commands.flatMap { ["\($0.timeout)", $0.script] }))
   }
 
   /// The extra time in seconds needed to run the checks for the baseline and the final poll.

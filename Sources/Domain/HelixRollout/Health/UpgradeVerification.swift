@@ -41,11 +41,10 @@ package struct UpgradeVerification {
   package func instruction(_ action: Action) -> Instruction {
     let verification = ChangeVerification(node: node, watch: watch)
     let script = renderScript(
-      .verifyUpgrade(verifyChange: verification.library),
-      [
-        "action": action.rawValue, "node": node.name, "role": node.role.rawValue,
-        "version": version?.description ?? "unknown", "watch": watch,
-      ])
+      .verifyUpgrade(
+        action: action.rawValue, node: node.name, role: node.role.rawValue,
+        version: version?.description ?? "unknown", watch: watch, verifyChange: verification.library
+      ))
     let records = action == .record || action == .resume
     return .launch(
       BackgroundScript(

@@ -113,13 +113,14 @@ extension HookAnnotation {
   /// Returns the instruction that annotates the nodes, skipping any that have left the cluster.
   private func annotate(_ nodes: [String], _ change: String) -> Instruction {
     .run(
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         for helix_node in \(nodes.map(shellQuoted).joined(separator: " ")); do
           helix_found=$(helix_kubectl get node "$helix_node" --ignore-not-found -o name) || exit 1
           [ -z "$helix_found" ] ||
             helix_kubectl annotate node "$helix_node" --overwrite \(shellQuoted(change))
         done
-        """)
+        """))
   }
 }

@@ -84,11 +84,12 @@ package struct AfterAllHook: Resource {
       + #"{.metadata.annotations.\#(CordonAnnotation.path)}{"\n"}{end}"#
     return Wait(
       "all changed nodes are back in service",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         helix_nodes=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(row))) || exit 1
         ! printf '%s\\n' "$helix_nodes" | grep '^[a-z]' | grep -v '^[a-z]* True [^ ]* $' >&2
-        """, timeout: 60, interval: 2)
+        """), timeout: 60, interval: 2)
   }
 
   package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {

@@ -1,12 +1,15 @@
 # Restarts the containers of a node that are older than the last restore; see docs/design/rollouts.md#containers-after-a-restore.
 #
-# The interface is `helix_restart_containers`, at the end. It requires data-dir.sh, kubectl.sh and restore-record.sh,
-# which sqlite.sh includes.
-# shellcheck disable=SC2154  # Those libraries set helix_data and helix_restore_record.
+# The interface is `helix_restart_containers`, at the end.
 
 # The text of container-list.awk and container-selection.awk.
 helix_container_list=${helix_container_list?}
 helix_container_selection=${helix_container_selection?}
+
+. atomic-write.sh
+. data-dir.sh
+. kubectl.sh
+. restore-record.sh
 
 # k3s configures crictl for its runtime, also with `docker` or `container-runtime-endpoint` (k3s pkg/agent/run_linux.go,
 # `setupCriCtlConfig`). The timeout is in addition to that of a stop or a hook.

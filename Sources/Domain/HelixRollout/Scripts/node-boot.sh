@@ -1,4 +1,6 @@
-# A shell function that detects a node status from before a reboot. It requires kubectl.sh.
+# A shell function that detects a node status from before a reboot.
+
+. kubectl.sh
 
 # `helix_node_reports_boot NODE [KUBECONFIG]` succeeds if the node's status is from the current boot of this host.
 #

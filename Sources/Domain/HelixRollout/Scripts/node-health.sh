@@ -1,17 +1,10 @@
 # The health checks of a node, shared by restart-k3s.sh and the waits of `HealthGate`.
-#
-# The etcd checks require http.sh and data-dir.sh, and those of the API and the Node kubectl.sh. They are not included here, so
-# that a wait carries only those that it needs.
 
-# `helix_service_is_active UNIT` succeeds if the unit is active and has no pending job. Right after a restart was
-# requested, the old process may still be active.
-helix_service_is_active() {
-  helix_job=$(systemctl show -p Job "$1" | cut -d= -f2)
-  [ "${helix_job:-0}" = 0 ] && systemctl is-active --quiet "$1"
-}
+. node-lease.sh
+. service-health.sh
 
 # `helix_agent_is_running UNIT NODE TAINTS KUBECONFIG` also accepts a unit that is still starting while its Node has one
-# of the taints; see `K3sCluster.startupTaints`. It requires node-lease.sh.
+# of the taints; see `K3sCluster.startupTaints`.
 helix_agent_is_running() {
   ! helix_service_is_active "$1" || return 0
   [ -n "$3" ] && helix_is_starting "$1" || return 1
@@ -22,14 +15,6 @@ helix_agent_is_running() {
 }
 
 helix_api_is_ready() { helix_kubectl_within 15 get --raw /readyz >/dev/null; }
-
-# shellcheck disable=SC2154  # data-dir.sh sets helix_data.
-helix_has_etcd() { [ -d "$helix_data/server/db/etcd/member" ]; }
-
-helix_etcd_is_healthy() { helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'; }
-
-# A server with SQLite has no etcd.
-helix_datastore_is_healthy() { ! helix_has_etcd || helix_etcd_is_healthy; }
 
 # `helix_node_is_ready NODE HAS_NETWORK VERSION [KUBECONFIG]` succeeds if the node is ready and reports the version.
 # An empty version accepts any. It sets `helix_voter` to `voter=` and the status of the EtcdIsVoter condition.
@@ -51,6 +36,3 @@ helix_node_is_ready() {
   esac
   [ -z "$helix_version" ] || [ "${3-}" = "version=$helix_version" ]
 }
-
-# `helix_server_is_ready NODE HAS_NETWORK VERSION` also requires a server with etcd to be a voting member.
-helix_server_is_ready() { helix_node_is_ready "$@" && { [ "$helix_voter" = voter=True ] || ! helix_has_etcd; }; }

@@ -1,8 +1,9 @@
-# Shell functions that detect a running kubelet by its unit and its Lease. They require kubectl.sh.
+# Shell functions that detect a running kubelet by its unit and its Lease.
 #
 # The conditions of a Node are no such evidence: they may come from a snapshot or from an earlier process, and a kubelet
 # reports unchanged conditions only every five minutes (k3s pkg/daemons/agent/agent.go, `NodeStatusReportFrequency`).
 
+. kubectl.sh
 . api-time.sh
 . unit-process.sh
 

@@ -34,7 +34,6 @@ get() (
 # has rewritten the file, which may be after it reports readiness (k3s pkg/server/server.go, `stageFiles`).
 #
 # k3s deletes the file of a disabled component, and ignores one with a .skip file (pkg/deploy/controller.go).
-# shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 read_manifests() {
   for entry in coredns:coredns local-path-provisioner:local-storage \
     metrics-server:metrics-server/metrics-server-deployment traefik:traefik

@@ -6,12 +6,10 @@
 #
 # Committed transactions may exist only in state.db-wal, so it is always copied together with state.db, while k3s is
 # stopped (sqlite.org/wal.html).
-#
-# It requires data-dir.sh, which restart-k3s.sh already includes.
 
+. data-dir.sh
 . restore-record.sh
 
-# shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_server=$helix_data/server
 
 # `helix_sqlite_contents DIRECTORY COMMAND…` runs a command in the server's directory, with the paths that a snapshot

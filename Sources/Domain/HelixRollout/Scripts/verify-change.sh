@@ -1,7 +1,8 @@
-# Verifies a change on a node that has passed the checks of node-health.sh. It requires data-dir.sh and kubectl.sh.
+# Verifies a change on a node that has passed the checks of node-health.sh.
 #
 # The functions take a BASELINE, the path of the file of workloads.sh. That of rollout-checks.sh is BASELINE.checks.
 
+. data-dir.sh
 . workloads.sh # from the caller
 . rollout-checks.sh # from the caller
 . node-lease.sh

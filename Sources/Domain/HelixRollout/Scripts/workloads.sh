@@ -1,6 +1,6 @@
 # Compares the conditions and pods of a node with a baseline from before a change; see docs/design/rollouts.md#workload-health.
 #
-# It requires data-dir.sh and kubectl.sh, and reads with the kubelet's credentials, which servers have too. Those may
+# It reads with the kubelet's credentials, which servers have too. Those may
 # list only the pods with the node's `spec.nodeName`, and no events (kubernetes
 # plugin/pkg/auth/authorizer/node/node_authorizer.go).
 # shellcheck disable=SC2034  # Callers read the delay and the timeouts.
@@ -8,6 +8,10 @@
 # The awk programs that write a baseline and compare with it.
 helix_baseline_program=${helix_baseline_program?}
 helix_comparison_program=${helix_comparison_program?}
+
+. data-dir.sh
+. kubectl.sh
+. uptime.sh
 
 # The seconds that a started kubelet may need to report pressure. It evaluates its thresholds and updates its node
 # every 10 s each, and the first evaluation often has no statistics yet (kubernetes pkg/kubelet/eviction,
@@ -22,8 +26,6 @@ helix_ready_timeout=180
 # How often the node is read, two seconds apart, before a change proceeds without a baseline.
 helix_baseline_attempts=3
 
-helix_uptime() { read -r helix_up _ </proc/uptime; echo "${helix_up%%.*}"; }
-
 # `helix_read_workloads NODE` prints these lines, and fails unless the API responds:
 #
 #     condition|TYPE|STATUS
@@ -32,7 +34,6 @@ helix_uptime() { read -r helix_up _ </proc/uptime; echo "${helix_up%%.*}"; }
 #
 # The last line is present if the running k3s provides the network. Agents get that setting from a server, but only
 # flannel uses this directory (k3s pkg/executor/embed/embed.go, `CNIConfDir`; pkg/agent/templates/templates.go).
-# shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_read_workloads() (
   get() { helix_kubectl_within 15 --kubeconfig "$helix_data/agent/kubelet.kubeconfig" get "$@" 2>/dev/null; }
   conditions=$(get node "$1" -o jsonpath='{range .status.conditions[*]}condition|{.type}|{.status}{"\n"}{end}') &&

@@ -31,10 +31,11 @@ package struct ContainerRestart: Sendable {
   /// Returns the step that reads the time of the last restore from a server.
   package static func readRestoreTime(_ id: StepID, on server: HostName) -> Step {
     // Add a prefix to the time. Learned values are redacted in all output, and a bare number could match other text.
-    let script = """
+    let script = renderScript(
+      """
       \(ScriptLibrary.restoreRecord)
       restored=$(helix_read_time "$helix_restore_record") && echo "restored-at:$restored"
-      """
+      """)
     return Step(
       id, title: "read the time of the last restore on \(server)", on: server,
       [.learn(restoreTimeName, script: script)])
@@ -44,14 +45,15 @@ package struct ContainerRestart: Sendable {
   package func step(_ id: StepID) -> Step {
     var input: TemplateText = "\(learned: Self.restoreTimeName)\n"
     if let time { input = "restored-at:\(time)\n" }
-    let copy = """
+    let copy = renderScript(
+      """
       \(ScriptLibrary.restoreRecord)
       IFS=: read -r _ restored
       mkdir -p "${helix_restore_record%/*}"
       [ "$restored" = 0 ] || helix_write_atomically "$helix_restore_record" "$restored"
-      """
+      """)
     let script = renderScript(
-      .restartContainers, ["node": node.name, "role": node.role.rawValue, "may_defer": mayDefer])
+      .restartContainers(node: node.name, role: node.role.rawValue, mayDefer: mayDefer))
     let title = "restart the containers on \(node.host)"
     return Step(
       id, title: title, on: node.host,

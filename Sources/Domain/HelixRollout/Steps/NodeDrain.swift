@@ -56,26 +56,27 @@ package struct NodeDrain: Sendable {
   }
 
   private func uncordonScript(onlyIfNeeded: Bool) -> String {
-    renderScript(.uncordonNode, ["node": node.name, "only_if_needed": onlyIfNeeded])
+    renderScript(.uncordonNode(node: node.name, onlyIfNeeded: onlyIfNeeded))
   }
 
   private var cordonInstruction: Instruction {
     .run(
       titled: "cordon \(node.name)",
-      renderScript(.cordonNode, ["node": node.name, "purpose": purpose])
+      renderScript(.cordonNode(node: node.name, purpose: purpose))
     )
   }
 
   private func drainScript(_ drain: UpgradeSpec.Drain) -> BackgroundScript {
     BackgroundScript(
       "drain \(node.name)",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.drain)
         if ! helix_drain \(name) \(drain.timeout) \(Self.drainFlags(drain).joined(separator: " ")); then
           helix_report_blocking_budgets
           false
         fi
-        """,
+        """),
       // Use 24 hours for kubectl's unlimited timeout (0), because every step needs a timeout.
       timeout: drain.timeout > 0 ? drain.timeout + 60 : 24 * 3600)
   }
@@ -172,8 +173,9 @@ extension NodeDrain {
     return BackgroundScript(
       "wait until the PodDisruptionBudgets allow the drain of \(node.name)",
       script: renderScript(
-        .awaitBudgets, ["node": node.name, "seconds": drain.budgetTimeout, "deferred": status],
-        arguments: Self.drainFlags(dryRun) + [selector]),
+        .awaitBudgets(
+          node: node.name, seconds: drain.budgetTimeout, deferred: status,
+          arguments: Self.drainFlags(dryRun) + [selector])),
       timeout: drain.budgetTimeout + 120,
       failures: [status: deferralWarning(blockers)])
   }

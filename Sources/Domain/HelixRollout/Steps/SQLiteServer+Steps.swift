@@ -17,11 +17,9 @@ extension SQLiteServer {
   /// Returns the step that stops k3s, saves a snapshot and starts k3s again.
   package func save(_ id: StepID, as name: String) -> Step {
     let script = renderScript(
-      .saveSqlite,
-      [
-        "prefix": SnapshotList.pathPrefix(name, of: node.cluster, on: node.host),
-        "was_running": isRunning,
-      ])
+      .saveSqlite(
+        prefix: SnapshotList.pathPrefix(name, of: node.cluster, on: node.host),
+        wasRunning: isRunning))
     let copy = BackgroundScript("save a SQLite snapshot", script: script, timeout: Self.copyTimeout)
     let gate = HealthGate(node: node, usesSQLite: true)
     let waits: [Instruction] = isRunning ? [.wait(gate.serviceRunning), .wait(gate.apiReady)] : []
@@ -34,11 +32,11 @@ extension SQLiteServer {
   /// The snapshot itself is saved later, during the restart. See sqlite-upgrade.sh for why three copies must fit.
   func checkSpace(_ id: StepID) -> Step {
     let directory = SnapshotList.directory(of: node.cluster, on: node.host)
-    let script = """
-      \(ScriptLibrary.dataDir)
+    let script = renderScript(
+      """
       \(ScriptLibrary.sqlite)
       helix_sqlite_prepare \(shellQuoted(directory)) 3
-      """
+      """)
     return Step(
       id, title: "check the free space for a SQLite snapshot on \(node.host)", on: node.host,
       [.run(titled: "check the free space for a SQLite snapshot", script)])

@@ -41,13 +41,9 @@ package struct DeprecatedAPIs: Sendable, Hashable {
     let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIncludedIn(wanted)
     return Fact<DeprecatedAPIs>(
       "k3s-deprecated",
-      command: renderScript(
-        .deprecatedFact,
-        [
-          "helix_wanted": wanted.description, "helix_reads_gateway": readsGateway,
-          "helix_reads_traefik": readsTraefik,
-          "helix_plan_rows": upgrade?.strategy == .controller ? "" : ForeignUpgradePlans.jsonPath,
-        ]),
+      command: .deprecatedFact(
+        wanted: wanted.description, readsGateway: readsGateway, readsTraefik: readsTraefik,
+        planRows: upgrade?.strategy == .controller ? "" : ForeignUpgradePlans.jsonPath),
       parse: { answer throws(Diagnostic) in DeprecatedAPIs(answer) },
       summary: { $0.apis.map(\.name).joined(separator: ", ") })
   }

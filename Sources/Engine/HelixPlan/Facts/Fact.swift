@@ -51,21 +51,19 @@ package struct FactRequest: Hashable, Sendable {
   /// The script runs in a subshell, unless its first line is `: inline`. An inline script must not exit, must leave the
   /// shell's directory, options and IFS unchanged, and must assign its variables before it reads them.
   ///
-  /// If `batchScript` is set, the command is instead one line of input for the batch script.
-  package let command: String
+  /// If `batchScript` is set, it is instead one line of input for the batch script.
+  package let program: Script
   /// A POSIX shell script that answers several requests in one batch.
   ///
   /// A host's requests are batched if they have the same script.
   ///
-  /// The script reads one line per request: a number, a tab and the `command`. It prints each answer between
+  /// The script reads one line per request: a number, a tab and the `program`. It prints each answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`. Like a command, it can be inline.
-  package let batchScript: String?
-  /// Shell snippets, such as libraries, whose definitions are shared between commands; each snippet runs only once.
+  package let batchScript: Script?
+  /// A script that runs once for all requests that have it; they then do not load its libraries again.
   ///
-  /// This is only an optimization: the command returns the same answer without the snippets. Copies of a snippet are
-  /// removed from the command and from later snippets before they are sent. Lists that start with the same snippets
-  /// share those snippets.
-  package let setup: [String]
+  /// This is only an optimization: the program returns the same answer without it.
+  package let setup: Script?
   /// The rules for the `RawText` in the output.
   package let redaction: (any RawTextRedaction)?
   package private(set) var user = Become.root
@@ -73,15 +71,18 @@ package struct FactRequest: Hashable, Sendable {
   package private(set) var isOptional = false
 
   package init(
-    id: FactID, command: String, batchScript: String? = nil, setup: [String] = [],
+    id: FactID, command: Script, batchScript: Script? = nil, setup: Script? = nil,
     redaction: (any RawTextRedaction)? = nil
   ) {
     self.id = id
-    self.command = command
+    program = command
     self.batchScript = batchScript
     self.setup = setup
     self.redaction = redaction
   }
+
+  /// The text of `program`.
+  package var command: String { renderScript(program) }
 
   /// Returns an optional request that runs the command as `user`.
   ///
@@ -91,7 +92,7 @@ package struct FactRequest: Hashable, Sendable {
     var request = self
     if user != .root {
       request = FactRequest(
-        id: id.qualified(by: user), command: batchScript == nil ? "cd /\n\(command)" : command,
+        id: id.qualified(by: user), command: batchScript == nil ? "cd /\n\(program)" : program,
         batchScript: batchScript.map { "cd /\n\($0)" }, redaction: redaction)
     }
     request.user = user
@@ -100,8 +101,8 @@ package struct FactRequest: Hashable, Sendable {
   }
 
   package static func == (left: FactRequest, right: FactRequest) -> Bool {
-    (left.id, left.command, left.batchScript, left.setup, left.user, left.isOptional)
-      == (right.id, right.command, right.batchScript, right.setup, right.user, right.isOptional)
+    (left.id, left.program, left.batchScript, left.setup, left.user, left.isOptional)
+      == (right.id, right.program, right.batchScript, right.setup, right.user, right.isOptional)
   }
 
   // Hash only the ID: commands are long, and different requests share an ID only by mistake.
@@ -119,7 +120,7 @@ package struct Fact<Value: Sendable>: Sendable {
   package let summary: @Sendable (Value) -> String
 
   package init(
-    _ id: String, command: String, batchScript: String? = nil, setup: [String] = [],
+    _ id: String, command: Script, batchScript: Script? = nil, setup: Script? = nil,
     redaction: (any RawTextRedaction)? = nil,
     parse: @escaping @Sendable (FactAnswer) throws(Diagnostic) -> Value,
     summary: @escaping @Sendable (Value) -> String
@@ -248,7 +249,7 @@ extension Fact {
   /// Returns a fact that describes the value as a list of names.
   package func map(_ names: @escaping @Sendable (Value) -> [String]) -> Fact<[String]> {
     Fact<[String]>(
-      request.id.rawValue, command: request.command,
+      request.id.rawValue, command: request.program,
       parse: { [parse] (answer) throws(Diagnostic) in names(try parse(answer)) },
       summary: { $0.joined(separator: ", ") })
   }

@@ -10,12 +10,12 @@ package enum LockQuery {
 
   /// Returns a read-only script that prints the lock and its holder.
   package static func script(fence: String = fencePath) -> String {
-    "\(library(fence: fence))\nhelix_print_lock seen"
+    renderScript("\(library(fence: fence))\nhelix_print_lock seen")
   }
 
   /// The fact that reads a server's copy of the lock.
   package static let fact = Fact<ServerLock>(
-    "cluster-lock", command: script(),
+    "cluster-lock", command: Script(script()),
     parse: { (answer) throws(Diagnostic) in
       guard answer.status == 0 else {
         throw Diagnostic("cannot read the cluster lock")
@@ -27,6 +27,6 @@ package enum LockQuery {
 
   /// Returns the shell functions that read and print the lock.
   package static func library(fence: String = fencePath) -> ScriptLibrary {
-    ScriptLibrary(.lockState, ["fence_file": fence])
+    ScriptLibrary(.lockState(fenceFile: fence))
   }
 }

@@ -33,28 +33,26 @@ struct LaunchScripts {
 
   /// A script that prints the step's state, first starting the step unless it is running or has a reusable result.
   var beginScript: String {
-    let runner = renderScript(.stepRunner, ["step": directory, "timeout": launch.timeout])
+    let runner = renderScript(.stepRunner(step: directory, timeout: launch.timeout))
     let waited = hasWaitedForEarlierLaunch ? "helix_waited_for_earlier_launch=true\n" : ""
     return renderScript(
-      .stepBegin(stepRecord: recordLibrary),
-      [
-        "step_id": step.description, "run_id": run.id, "run_owner": run.userAndHost,
-        "keeps_result": launch.keepsResult, "timeout": launch.timeout,
-        "script": "\(ShellScript.environmentSetup)\nset -eu\n\(waited)\(launch.script)",
-        "runner": runner,
-      ])
+      .stepBegin(
+        stepId: step.description, runId: run.id, runOwner: run.userAndHost,
+        keepsResult: launch.keepsResult, timeout: launch.timeout,
+        script: "\(ShellScript.environmentSetup)\nset -eu\n\(waited)\(launch.script)",
+        runner: runner, stepRecord: recordLibrary))
   }
 
   /// Returns a read-only script that waits up to `seconds` for the step to finish, then prints its state.
   func attachScript(waiting seconds: Int) -> String {
-    renderScript(.stepAttach(stepRecord: recordLibrary), ["seconds": seconds])
+    renderScript(.stepAttach(seconds: seconds, stepRecord: recordLibrary))
   }
 
   /// A script that marks the step's result as acknowledged, so that later runs do not reuse it.
   var acknowledgeScript: String { ": >\(shellQuoted("\(directory)/acknowledged"))" }
 
   private var recordLibrary: ScriptLibrary {
-    ScriptLibrary(.stepRecord, ["key": key])
+    ScriptLibrary(.stepRecord(key: key))
   }
 }
 

@@ -47,11 +47,8 @@ extension InstructionRunner {
   /// - Returns: the words that Scripts/reboot-once.sh prints.
   private func requestReboot() async throws -> (answer: String, bootID: String) {
     let script = renderScript(
-      .rebootOnce,
-      [
-        "name": slug(step.id.description), "run_id": context.run.id,
-        "own_boot": LocalProcess.bootID ?? "",
-      ])
+      .rebootOnce(
+        name: slug(step.id.description), runId: context.run.id, ownBoot: LocalProcess.bootID ?? ""))
     let command = Command.script(
       ShellScript(script, .stopsOnFailure, fence: fenceCheckScript), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(30), remainingTime)))

@@ -14,7 +14,7 @@ package struct ShellScript: Sendable {
   }
 
   /// Sets the locale and the search path.
-  static let environmentSetup = ScriptLibrary.shellEnvironment.description
+  static let environmentSetup = renderScript(.shellEnvironment)
 
   package let text: String
 

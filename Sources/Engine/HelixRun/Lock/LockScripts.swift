@@ -8,21 +8,17 @@ enum LockScripts {
   /// Returns a script that acquires a server's lock if it is free, expired, or held by a run in `overriding`.
   static func acquire(number: Int, run: RunIdentity, overriding: [String]) -> String {
     renderScript(
-      .lockTake(lockChange: library),
-      [
-        "run_id": run.id, "run_number": number, "holder": holderFileContents(number, run),
-        "overridden": overriding.joined(separator: " "),
-      ])
+      .lockTake(
+        runId: run.id, runNumber: number, holder: holderFileContents(number, run),
+        overridden: overriding.joined(separator: " "), lockChange: library))
   }
 
   /// Returns a script that renews a server's lock and fences off older runs.
   static func renew(number: Int, run: RunIdentity) -> String {
     renderScript(
-      .lockRenew(lockChange: library),
-      [
-        "run_id": run.id, "run_number": number, "run_owner": run.userAndHost,
-        "holder": holderFileContents(number, run),
-      ])
+      .lockRenew(
+        runId: run.id, runNumber: number, runOwner: run.userAndHost,
+        holder: holderFileContents(number, run), lockChange: library))
   }
 
   /// Returns a script that releases a server's lock.
@@ -30,8 +26,9 @@ enum LockScripts {
   /// If `wasHeld` is true, the run may have made changes, so the server keeps the run's fencing token.
   static func release(number: Int, run: RunIdentity, wasHeld: Bool) -> String {
     renderScript(
-      .lockRelease(lockChange: library),
-      ["run_id": run.id, "run_number": number, "was_held": wasHeld, "run_owner": run.userAndHost])
+      .lockRelease(
+        runId: run.id, runNumber: number, wasHeld: wasHeld, runOwner: run.userAndHost,
+        lockChange: library))
   }
 
   /// Returns a script that removes the lock held by `holder` and fences off all runs below `number`.
@@ -39,8 +36,8 @@ enum LockScripts {
   /// `holder` is empty if the lock is expected to be free.
   static func remove(holder: String, number: Int, by run: RunIdentity) -> String {
     renderScript(
-      .lockRemove(lockChange: library),
-      ["expected_run": holder, "run_number": number, "run_owner": run.userAndHost])
+      .lockRemove(
+        expectedRun: holder, runNumber: number, runOwner: run.userAndHost, lockChange: library))
   }
 
   /// Returns the contents of the holder file, except for the lines that depend on the server's clock.

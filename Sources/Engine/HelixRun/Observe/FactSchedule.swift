@@ -6,80 +6,89 @@ struct FactSchedule: Sendable {
   /// A command of the form `prefix 'script'suffix`.
   private struct Call: Sendable {
     let prefix: String
-    let script: String
+    /// The linked texts of the script.
+    let texts: [String]
     var suffix = ""
   }
+
+  /// The size in bytes below which a variable for a repeated text saves nothing.
+  private static let minimumSharedSize: Int = 40
 
   /// The requests in the order in which they run; a request's index is the number of its frame.
   private(set) var requests: [FactRequest] = []
   private var calls: [Call] = []
   private let nonce: String
 
+  /// Inline facts run last, so that their variables cannot reach the other facts.
   init(_ requests: [FactRequest], nonce: String) {
     self.nonce = nonce
-    add(requests, after: [])
+    let plain: [FactRequest] = requests.filter { $0.setup == nil }
+    add(plain.filter { !$0.isInline }, loaded: [])
+    for (setup, group) in Self.groups(of: requests, by: \.setup) { addSubshell(setup, for: group) }
+    add(plain.filter(\.isInline), loaded: [])
   }
 
+  /// The calls, after the assignments of the texts that several of them have, so that each text is sent once.
   var lines: [String] {
-    let shared = SharedLines(calls.map(\.script))
-    return shared.assignments + zip(calls, shared.words).map { "\($0.prefix) \($1)\($0.suffix)" }
+    var uses: [ExactText: Int] = [:]
+    var references: [ExactText: String] = [:]
+    var lines: [String] = []
+    for text in calls.flatMap(\.texts) where text.utf8.count >= Self.minimumSharedSize {
+      uses[ExactText(text), default: 0] += 1
+      guard uses[ExactText(text)] == 2 else { continue }
+      references[ExactText(text)] = "\"$helix_\(lines.count)\""
+      lines.append("helix_\(lines.count)=\(shellQuoted(text))")
+    }
+    for call in calls {
+      var (word, pending) = ("", "")
+      for text in call.texts {
+        guard let reference = references[ExactText(text)] else {
+          pending += text
+          continue
+        }
+        word += (pending.isEmpty ? "" : shellQuoted(pending)) + reference
+        pending = ""
+      }
+      lines.append("\(call.prefix) \(word)\(shellQuoted(pending))\(call.suffix)")
+    }
+    return lines
   }
 
-  /// Adds requests whose first setup scripts, `done`, have run in the current shell.
-  ///
-  /// Inline facts run last, so that their variables cannot reach the other facts.
-  private mutating func add(_ group: [FactRequest], after done: [String]) {
-    let ready = group.filter { $0.setup.count == done.count }
-    let (isolated, inline) = (ready.filter { !$0.isInline }, ready.filter(\.isInline))
-    addCommands(of: isolated, after: done)
-    let waiting = group.filter { $0.setup.count > done.count }
-    for branch in Self.groups(of: waiting, by: { $0.setup[done.count] }) {
-      addSubshell(for: branch.requests, after: done)
-    }
-    addBatches(of: isolated, after: done)
-    addCommands(of: inline, after: done)
-    addBatches(of: inline, after: done)
-  }
-
-  /// Adds a subshell that runs the setup scripts that all the requests share, and then the requests.
-  private mutating func addSubshell(for group: [FactRequest], after done: [String]) {
-    var pieces = done
-    for piece in group[0].setup.dropFirst(done.count) {
-      guard group.allSatisfy({ $0.setup.dropFirst(pieces.count).first == piece }) else { break }
-      pieces.append(Self.omitting(pieces, from: piece))
-    }
-    let script = pieces.dropFirst(done.count).joined(separator: "\n")
-    calls.append(Call(prefix: "(\nhelix_setup \(requests.count)", script: script))
-    add(group, after: pieces)
+  private mutating func addSubshell(_ setup: Script, for group: [FactRequest]) {
+    var loaded: [ScriptLibrary] = []
+    calls.append(
+      Call(prefix: "(\nhelix_setup \(requests.count)", texts: setup.linked(loaded: &loaded)))
+    add(group.filter { !$0.isInline }, loaded: loaded)
+    add(group.filter(\.isInline), loaded: loaded)
     calls[calls.count - 1].suffix += "\n)"
   }
 
-  private mutating func addCommands(of group: [FactRequest], after done: [String]) {
+  /// Adds requests that run in a shell which has already loaded some libraries.
+  private mutating func add(_ group: [FactRequest], loaded: [ScriptLibrary]) {
+    func texts(of script: Script) -> [String] {
+      var loaded: [ScriptLibrary] = loaded
+      return script.linked(loaded: &loaded)
+    }
     for request in group where request.batchScript == nil {
-      calls.append(
-        Call(
-          prefix: "helix_fact \(requests.count) \(request.runner)",
-          script: Self.omitting(done, from: request.command)))
+      let prefix: String = "helix_fact \(requests.count) \(request.runner)"
+      calls.append(Call(prefix: prefix, texts: texts(of: request.program)))
       requests.append(request)
     }
-  }
-
-  private mutating func addBatches(of group: [FactRequest], after done: [String]) {
     for (script, batch) in Self.groups(of: group, by: \.batchScript) {
       let input = zip(requests.count..., batch).map { "\($0)\t\($1.command)\n" }.joined()
       calls.append(
         Call(
-          prefix: "helix_facts \(requests.count) \(batch[0].runner)",
-          script: Self.omitting(done, from: script), suffix: " <<'\(nonce)'\n\(input)\(nonce)"))
+          prefix: "helix_facts \(requests.count) \(batch[0].runner)", texts: texts(of: script),
+          suffix: " <<'\(nonce)'\n\(input)\(nonce)"))
       requests += batch
     }
   }
 
   /// Groups the requests that have a script, in order of appearance.
   private static func groups(
-    of requests: [FactRequest], by script: (FactRequest) -> String?
-  ) -> [(script: String, requests: [FactRequest])] {
-    var groups: [(script: String, requests: [FactRequest])] = []
+    of requests: [FactRequest], by script: (FactRequest) -> Script?
+  ) -> [(script: Script, requests: [FactRequest])] {
+    var groups: [(script: Script, requests: [FactRequest])] = []
     for request in requests {
       guard let key = script(request) else { continue }
       if let index = groups.firstIndex(where: { $0.script == key }) {
@@ -90,13 +99,9 @@ struct FactSchedule: Sendable {
     }
     return groups
   }
-
-  private static func omitting(_ pieces: [String], from script: String) -> String {
-    pieces.reduce(script) { $0.replacing("\($1)\n", with: "") }
-  }
 }
 
 extension FactRequest {
-  fileprivate var isInline: Bool { (batchScript ?? command).hasPrefix(": inline\n") }
+  fileprivate var isInline: Bool { (batchScript ?? program).firstLine == ": inline" }
   fileprivate var runner: String { isInline ? "inline" : "forked" }
 }

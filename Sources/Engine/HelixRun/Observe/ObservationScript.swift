@@ -33,15 +33,10 @@ package struct ObservationScript: Sendable {
         // Unset the key variable first. If the login shell exported it, the key would be exported too.
         "set +a; unset \(FactPrelude.keyVariable); \(FactPrelude.keyVariable)=\(keyWord)",
         "\(FactPrelude.nowVariable)=\(now)",
-        ShellScript.environmentSetup, FactPrelude.script, framingFunctions, "{ :",
+        ShellScript.environmentSetup, FactPrelude.script, renderScript(.factFrames(nonce: nonce)),
+        "{ :",
       ] + schedule.lines + ["} | head -c \(limit)", ""]
     return SecretValue(script.joined(separator: "\n"))
-  }
-
-  private var framingFunctions: String {
-    renderScript(
-      .factFrames,
-      ["helix_nonce": nonce, "helix_compares_files": requests.contains(where: \.comparesFiles)])
   }
 }
 
@@ -91,16 +86,6 @@ extension ObservationScript {
       "the host returned only \(count) of \(total) facts",
       reason: "the connection closed or the remote shell exited early",
       remedy: "check that sh runs on the host without errors, then run plan again")
-  }
-}
-
-extension FactRequest {
-  /// Whether the request computes checksums of files that a plan may write.
-  ///
-  /// This is false for the requests of `helix-infra facts`, which therefore works on hosts without sha256sum.
-  package var comparesFiles: Bool {
-    command.contains("sha256sum <\"") || command.contains("helix_fingerprint <")
-      || command.contains("sha256sum -- ")
   }
 }
 

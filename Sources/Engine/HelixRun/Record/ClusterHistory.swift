@@ -47,11 +47,9 @@ package struct ClusterHistory: Sendable {
     run.redact(with: redacted)
     guard let summary = Self.encodedJSON(run) else { return }
     let script = renderScript(
-      .historyStore,
-      [
-        "history": Self.path, "marker": marker, "run_id": slug(id), "summary": summary,
-        "most_runs": Self.maxRuns,
-      ])
+      .historyStore(
+        history: Self.path, marker: marker, runId: slug(id), summary: summary,
+        mostRuns: Self.maxRuns))
     // Avoid `withTimeout`, which would wait for the cancellation to complete on an unresponsive server.
     let (wait, end) = AsyncStream.makeStream(of: Never.self)
     let storing = Task {

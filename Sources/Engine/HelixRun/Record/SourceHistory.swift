@@ -93,12 +93,13 @@ package struct SourceHistory: Codable, Sendable, Equatable {
     async
   {
     guard let json = try? JSONEncoder().encode(self) else { return }
-    let text = """
+    let text = renderScript(
+      """
       [ -e \(shellQuoted(marker)) ] || exit 0
       umask 077
       \(ScriptLibrary.atomicWrite)
       helix_write_atomically \(Self.path) \(shellQuoted(String(decoding: json, as: UTF8.self)))
-      """
+      """)
     let commands = servers.map { (host: HostName) -> (host: HostName, command: Command) in
       let script = ShellScript(text, .stopsOnFailure, fence: fence?.checkScript(on: host) ?? "")
       return (

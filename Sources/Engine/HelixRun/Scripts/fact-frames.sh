@@ -2,14 +2,6 @@
 # `FactSchedule` writes the calls, and `ObservationScript` parses the output.
 
 helix_nonce=${helix_nonce?}
-helix_compares_files=${helix_compares_files?}
-
-# Uploads can use openssl instead, and a new file needs no checksum. So without this check, a missing
-# sha256sum would be detected only after an apply, and would then block every further plan.
-if "$helix_compares_files" && ! command -v sha256sum >/dev/null; then
-  printf '\n%s has no sha256sum\n' "$helix_nonce"
-  exit
-fi
 
 helix_begin() { printf '\n%s begin %s\n' "$helix_nonce" "$1"; }
 helix_end() { printf '\n%s end %s %s\n' "$helix_nonce" "$1" "$2"; }

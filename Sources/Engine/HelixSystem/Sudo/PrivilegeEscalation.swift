@@ -42,9 +42,7 @@ package struct PrivilegeEscalation: Hashable, Sendable {
     let run =
       !mayPrompt
       ? Self.plainLauncher
-      : renderScript(
-        .sudoGuard,
-        ["helix_prompt": prompt, "helix_answers": promptsToAnswer, "helix_marker": marker])
+      : renderScript(.sudoGuard(prompt: prompt, answers: promptsToAnswer, marker: marker))
     // Prefix LANGUAGE with C to disable gettext translations. Unlike LC_ALL=C, this can be undone exactly.
     return """
       command -v "$1" >/dev/null || { echo "$1: command not found" >&2; exit 127; }

@@ -47,13 +47,13 @@ struct ComponentObjects: Sendable {
   static func fact(of component: String) -> Fact<ComponentObjects> {
     Fact<ComponentObjects>(
       "k3s-component:\(component)",
-      command: renderScript(.componentObjectsFact(componentManifests: manifests(of: component))),
+      command: .componentObjectsFact(componentManifests: manifests(of: component)),
       parse: { ComponentObjects($0.output) }, summary: { $0.summary })
   }
 
   /// Returns the library that defines `helix_component_manifests`.
   static func manifests(of component: String) -> ScriptLibrary {
-    ScriptLibrary(.componentManifests, ["helix_component": component])
+    ScriptLibrary(.componentManifests(component: component))
   }
 
   private var summary: String {

@@ -96,10 +96,11 @@ struct ComponentRemoval: Resource {
   ///
   /// The objects themselves may come back if another server keeps the component.
   private var verification: Step {
-    let script = """
+    let script = renderScript(
+      """
       \(ComponentObjects.manifests(of: component))
       [ -z "$(helix_component_manifests -H)" ]
-      """
+      """)
     var wait = Wait("k3s has uninstalled \(component)", script: script, timeout: 120)
     wait.remedy = "look for \"failed to delete\" in the k3s journal of \(node.host)"
     return step(

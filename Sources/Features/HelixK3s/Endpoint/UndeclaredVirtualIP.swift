@@ -64,7 +64,7 @@ struct UndeclaredVirtualIP: LeftoverResource {
         steps: [
           step(
             "remove", "remove the keepalived configuration of virtual IP \(value) on \(host)",
-            on: host, run: "\(ScriptLibrary.keepalived)\nhelix_remove_keepalived")
+            on: host, run: renderScript("\(ScriptLibrary.keepalived)\nhelix_remove_keepalived"))
         ]))
   }
 }
@@ -176,8 +176,7 @@ struct VirtualIPUse: Sendable, Hashable {
   static func fact(endpoint: String?, _ directory: K3sDataDirectory) -> Fact<VirtualIPUse> {
     Fact<VirtualIPUse>(
       "k3s-address-use",
-      command: renderScript(
-        .vipUseFact, ["helix_endpoint": endpoint ?? "", "helix_directory": directory.path]),
+      command: .vipUseFact(endpoint: endpoint ?? "", directory: directory.path),
       parse: { (answer) throws(Diagnostic) in
         guard answer.status == 0 else {
           throw Diagnostic("cannot read whether the node uses a virtual IP")

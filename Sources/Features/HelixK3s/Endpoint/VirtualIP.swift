@@ -276,9 +276,9 @@ extension VirtualIP {
 
   private func healthCheckScript(peers: [String]) -> String {
     renderScript(
-      .vipCheck,
-      ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
-      arguments: peers.map(cluster.hostAndPort)) + "\n"
+      .vipCheck(
+        port: cluster.apiPort, tls: cluster.dataDirectory(of: member.host, .server).tls,
+        arguments: peers.map(cluster.hostAndPort))) + "\n"
   }
 
   /// Returns the health check preceded by Scripts/vip-flannel-check.sh, or unchanged without flannel.
@@ -287,7 +287,7 @@ extension VirtualIP {
   {
     guard cluster.providesNetwork else { return check }
     let flannel = renderScript(
-      .vipFlannelCheck, ["address": ipAddress, "interface": state.interface, "service": service])
+      .vipFlannelCheck(address: ipAddress, interface: state.interface, service: service))
     return check.replacing("#!/bin/sh", with: flannel)
   }
 

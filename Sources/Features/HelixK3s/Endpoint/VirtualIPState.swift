@@ -58,7 +58,7 @@ struct VirtualIPState: Sendable, Hashable {
   static func fact(_ address: String) -> Fact<VirtualIPState> {
     Fact<VirtualIPState>(
       "shared-address:\(address)",
-      command: renderScript(.vipHolder, ["helix_address": address]),
+      command: .vipHolder(address: address),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }

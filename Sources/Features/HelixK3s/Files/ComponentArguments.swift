@@ -48,7 +48,7 @@ extension ComponentArguments {
     guard !names.isEmpty else { return nil }
     return Fact<[String: String]>(
       "k3s-arguments",
-      command: renderScript(.unknownArgumentsFact, arguments: names),
+      command: .unknownArgumentsFact(arguments: names),
       setup: unitCache,
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)

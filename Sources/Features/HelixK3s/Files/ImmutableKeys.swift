@@ -60,7 +60,7 @@ struct ImmutableKeys {
     else { return nil }
     return Fact(
       "k3s-unused-datastore",
-      command: renderScript(.unusedDatastoreFact, ["database": node.dataDirectory.database]),
+      command: .unusedDatastoreFact(database: node.dataDirectory.database),
       parse: { FactLines($0.output).has("unused") }, summary: { $0 ? "unused" : "used" })
   }
 

@@ -29,22 +29,19 @@ struct InstalledFiles: Sendable, Hashable {
   static func fact(_ role: K3sNodeRole, declared: [K3sFile], named: [String], tracked: [String])
     -> Fact<InstalledFiles>
   {
-    let paths: [String: [String]] = [
-      "helix_declared": declared.map(\.path), "helix_named": named, "helix_tracked": tracked,
-      "helix_public": declared.filter { !$0.isSecret }.map(\.path),
-    ]
-    var inputs: [String: any ScriptInput] = paths.mapValues { $0.joined(separator: " ") }
-    inputs["helix_role"] = role.rawValue
-    return Fact(
+    Fact(
       "k3s-files",
-      command: renderScript(.filesFact, inputs),
+      command: .filesFact(
+        role: role.rawValue, declared: declared.map(\.path).joined(separator: " "),
+        public: declared.filter { !$0.isSecret }.map(\.path).joined(separator: " "),
+        named: named.joined(separator: " "), tracked: tracked.joined(separator: " ")),
       setup: unitCache, parse: parse, summary: \.summary)
   }
 
   /// Returns a script that records the files as those that the running k3s has read.
   static func recordScript(_ paths: [String], of unit: String) -> String {
     let arguments = ([unit] + paths).map(shellQuoted).joined(separator: " ")
-    return "\(ScriptLibrary.trackedFiles)\nhelix_record_tracked_files \(arguments)"
+    return renderScript("\(ScriptLibrary.trackedFiles)\nhelix_record_tracked_files \(arguments)")
   }
 
   @Sendable

@@ -172,5 +172,5 @@ extension SELinuxState {
   /// A staged binary is labeled during the restart instead.
   static let labelBinary = Instruction.run(
     titled: "set the SELinux label of \(K3sPaths.binary)",
-    "\(ScriptLibrary.k3sLabel)\nhelix_label_k3s \(K3sPaths.binary)")
+    renderScript("\(ScriptLibrary.k3sLabel)\nhelix_label_k3s \(K3sPaths.binary)"))
 }

@@ -107,6 +107,7 @@ struct InstalledEnvironment: Sendable, Hashable {
   static let fact = Fact<InstalledEnvironment>(
     "k3s-environment",
     command: """
+      \(ScriptLibrary.checksums)
       [ ! -f \(K3sPaths.declaredEnvironment) ] || stat -c 'mode %a %U' \(K3sPaths.declaredEnvironment)
       for helix_file in \(K3sPaths.declaredEnvironment) \(K3sPaths.environmentDropIn("*")); do
         [ ! -f "$helix_file" ] || printf 'file %s %s\\n' "$helix_file" "$(helix_fingerprint <"$helix_file")"

@@ -95,6 +95,7 @@ struct InstalledImages: Sendable, Hashable {
     return Fact<InstalledImages>(
       "k3s-images",
       command: """
+        \(ScriptLibrary.checksums)
         for helix_file in \(data.images)/k3s-airgap-images-*.tar.zst\(others); do
           [ ! -f "$helix_file" ] ||
             printf 'sum %s %s\\n' "$(sha256sum <"$helix_file" | cut -c1-64)" "${helix_file##*/}"

@@ -200,7 +200,7 @@ extension K3sUnit {
       field: FieldChange(
         migration.file.path,
         note: "becomes a link into /etc/rancher/k3s, so that it is uninstalled with k3s"),
-      fix: .run(script: "\(ScriptLibrary.dropInLink)\nhelix_link_drop_ins"))
+      fix: .run(script: renderScript("\(ScriptLibrary.dropInLink)\nhelix_link_drop_ins")))
   }
 
   /// Returns the fix for an environment file that is missing or has the wrong mode.

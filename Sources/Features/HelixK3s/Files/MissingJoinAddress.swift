@@ -43,7 +43,7 @@ struct MissingJoinAddress {
           remedy: "add \(lines) to \(K3sPaths.config) on that host", at: node.place,
           severity: .warning))
     }
-    let script = renderScript(.appendConfig, ["entries": entries.displayText])
+    let script = renderScript(.appendConfig(entries: entries.displayText))
     return .change(
       ResourceChange(
         installed.exists ? .update : .create,

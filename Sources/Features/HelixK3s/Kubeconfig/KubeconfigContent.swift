@@ -68,7 +68,7 @@ struct KubeconfigContent: Sendable, Hashable {
 
   /// Defines `helix_kubeconfig`.
   private static let summaryLibrary = ScriptLibrary(
-    .kubeconfigSummary, ["helix_kubeconfig_values": renderScript(.kubeconfigValuesAwk)])
+    .kubeconfigSummary(kubeconfigValues: renderScript(.kubeconfigValuesAwk)))
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> KubeconfigContent? {

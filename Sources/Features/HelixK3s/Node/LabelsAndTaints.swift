@@ -89,7 +89,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   /// The value is nil if the API does not respond.
   static func fact(_ wanted: [String: LabelsAndTaints]) -> Fact<[String: LiveLabelsAndTaints]?> {
     Fact<[String: LiveLabelsAndTaints]?>(
-      "k3s-node-marks", command: template, batchScript: NodeQuery.program,
+      "k3s-node-marks", command: Script(template), batchScript: NodeQuery.program,
       parse: { (answer) throws(Diagnostic) in try parse(answer, wanted) },
       summary: { $0.map(summary) ?? "no response" })
   }

@@ -120,16 +120,13 @@ extension LabelsAndTaintsUpdate {
     let recordedLast = changedTaints.filter { !$0.isRestorable }.map(\.name)
     let interim = liveState.recordedNames.union(namesToRecord.subtracting(recordedLast))
     return renderScript(
-      .labelNode,
-      [
-        "node": node,
-        "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
-        "taints": changedTaints.map(desiredState.flag).joined(separator: ","),
-        "removed_taints": removedTaints.map(\.description).joined(separator: ","),
-        "annotation_before": interim == liveState.recordedNames ? "" : annotationValue(interim),
-        "annotation_after": interim == namesToRecord ? "" : annotationValue(namesToRecord),
-        "wait": wait,
-      ])
+      .labelNode(
+        node: node, labels: (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
+        taints: changedTaints.map(desiredState.flag).joined(separator: ","),
+        removedTaints: removedTaints.map(\.description).joined(separator: ","),
+        annotationBefore: interim == liveState.recordedNames ? "" : annotationValue(interim),
+        annotationAfter: interim == namesToRecord ? "" : annotationValue(namesToRecord), wait: wait)
+    )
   }
 
   /// Returns the argument of `kubectl annotate` that records the managed names.

@@ -57,12 +57,9 @@ package struct NodeAddressUpdate: Sendable {
   private func update(restarts: Bool) -> [Instruction] {
     guard !machine.addresses.isEmpty else { return [] }
     let script = renderScript(
-      .setNodeAddresses,
-      [
-        "node": node.name, "host_addresses": machine.addresses.joined(separator: " "),
-        "ipv4": replacement(in: .ipv4) ?? "", "ipv6": replacement(in: .ipv6) ?? "",
-        "restarts": restarts,
-      ])
+      .setNodeAddresses(
+        node: node.name, hostAddresses: machine.addresses.joined(separator: " "),
+        ipv4: replacement(in: .ipv4) ?? "", ipv6: replacement(in: .ipv6) ?? "", restarts: restarts))
     let title = "update the addresses of node \(node.name)"
     return [.launch(BackgroundScript(title, script: script, timeout: 600))]
   }

@@ -60,12 +60,9 @@ package enum NodeScripts {
   static func kill(in data: K3sDataDirectory, stopDockerPods: String = "") -> String {
     let shims = [data, .standard].map { "\($0.path)/data/*/bin/containerd-shim*" }.uniqued()
     return renderStoredScript(
-      .k3sKillall,
-      [
-        "data": data.path, "shims": shims.joined(separator: " | "),
-        "custom_binaries": data == .standard ? "" : "\(data.path)/data/*/bin",
-        "stop_docker_pods": stopDockerPods,
-      ])
+      .k3sKillall(
+        shims: shims.joined(separator: " | "), stopDockerPods: stopDockerPods, data: data.path,
+        customBinaries: data == .standard ? "" : "\(data.path)/data/*/bin"))
   }
 
   /// The kill script for a host whose settings are unknown.
@@ -79,7 +76,7 @@ package enum NodeScripts {
       \(killDockerPods)fi
       """)
 
-  private static let killDockerPods: String = renderStoredScript(.killDockerPods, [:])
+  private static let killDockerPods: String = renderStoredScript(.killDockerPods)
 
   /// Returns the script that removes k3s from a host, including its data.
   static func uninstall(_ role: K3sNodeRole, in data: K3sDataDirectory = .standard) -> String {
@@ -99,29 +96,23 @@ package enum NodeScripts {
     let isCustom = data != .standard
     let both = "\(data.path) \(K3sDataDirectory.standard.path)"
     return renderStoredScript(
-      .k3sUninstall,
-      [
-        "service": role.service, "other": other.service,
-        "whole_data_directory": isCustom ? "" : data.path,
-        "own_data_functions": isCustom ? "\(ScriptLibrary.ownData)" : "",
-        "list_own_mounts": isCustom ? "own_mounts \(both);" : "",
-        "remove_own_data": isCustom ? "remove_own_data \(both)" : "",
-      ])
+      .k3sUninstall(
+        ownDataFunctions: isCustom ? renderScript(.ownData) : "",
+        listOwnMounts: isCustom ? "own_mounts \(both);" : "",
+        wholeDataDirectory: isCustom ? "" : data.path, service: role.service, other: other.service,
+        removeOwnData: isCustom ? "remove_own_data \(both)" : ""))
   }
 
   /// Returns the instruction that uninstalls k3s and deletes its data.
   package static func uninstallInstruction(
     _ role: K3sNodeRole, cleanup: NetworkCleanup = .withoutEndpoint
   ) -> Instruction {
-    let uninstaller: Script = .uninstallNode(
-      k3sUninstallCustom: ScriptLibrary(Script(uninstall(role, in: .shellVariable))),
-      k3sUninstall: ScriptLibrary(Script(uninstall(role))))
     let script = renderScript(
-      uninstaller,
-      [
-        "installed_script": K3sPaths.uninstallScript(role), "role": role.rawValue,
-        "default_service": role.service,
-      ], arguments: cleanup.arguments)
+      .uninstallNode(
+        installedScript: K3sPaths.uninstallScript(role), role: role.rawValue,
+        defaultService: role.service, arguments: cleanup.arguments,
+        k3sUninstallCustom: ScriptLibrary(Script(uninstall(role, in: .shellVariable))),
+        k3sUninstall: ScriptLibrary(Script(uninstall(role)))))
     let stillMounted = Diagnostic(
       "k3s was stopped but not uninstalled",
       reason: "uninstalling would delete the contents of a mount under the k3s directories",

@@ -1,5 +1,6 @@
-# Shell functions that find the mounts whose contents an uninstall would delete. They require data-dir.sh.
+# Shell functions that find the mounts whose contents an uninstall would delete.
 
+. data-dir.sh
 . own-data.sh
 
 # `mounts_below DIRECTORY…` prints the mount points that `rm -r` would enter.
@@ -16,7 +17,6 @@ mounts_below() {
 }
 
 # `helix_deleted_mounts` prints the mount points in the directories that the uninstall and kill scripts delete.
-# shellcheck disable=SC2154  # data-dir.sh sets the variables.
 helix_deleted_mounts() {
   mounts_below /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel /var/lib/rancher/k3s /var/lib/kubelet /var/lib/cni/
   [ -z "$helix_data_flag" ] || own_mounts "$helix_data"

@@ -1,5 +1,7 @@
-# Decides on a server whether its etcd member may stop. It requires etcd-members.sh.
+# Decides on a server whether its etcd member may stop.
 
+. etcd-members.sh
+. http.sh
 . etcd-leadership.sh
 . etcd-connections.sh
 
@@ -8,7 +10,6 @@
 # A member with a hung disk stays connected, but the loop that waits for the disk also serves such reads (etcd
 # server/etcdserver/raft.go, `start`). Other hosts can use only gRPC (k3s pkg/etcd/etcd.go, `listenClientHTTPURLs`), which
 # `helix_request` cannot send. Any other failure, such as that of a host without curl, is no evidence.
-# shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_member_is_stalled() (
   url=$(helix_member_url "$1" clientURLs)
   [ -n "$url" ] || exit 1

@@ -1,4 +1,6 @@
-# Shell functions that wait until the pods that a taint evicts are replaced. They require kubectl.sh.
+# Shell functions that wait until the pods that a taint evicts are replaced.
+
+. kubectl.sh
 
 # `helix_ready_pods` prints `NODE NAMESPACE/KIND/OWNER` for each ready pod that its owner can replace on another node.
 helix_ready_pods() (

@@ -9,6 +9,7 @@ helix_public=${helix_public?}
 helix_named=${helix_named?}
 helix_tracked=${helix_tracked?}
 
+. checksums.sh
 . k3s-units.sh
 . tracked-files.sh
 

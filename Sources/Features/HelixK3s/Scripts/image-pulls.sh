@@ -4,6 +4,10 @@
 # A BASELINE has the line `pause IMAGE`, and `pulled IMAGE` for each pull that succeeded before the change.
 # shellcheck disable=SC2154
 
+. atomic-write.sh
+. data-dir.sh
+. kubectl.sh
+
 # Prints the pause image of the embedded containerd. The key is `sandbox` since containerd 2 (k3s pkg/agent/templates).
 pause_image() {
   awk -F "[\"']" '/^[ \t]*sandbox(_image)? *=/ { print $2; exit }' "$helix_data/agent/etc/containerd/config.toml" \

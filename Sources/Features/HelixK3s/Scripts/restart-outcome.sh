@@ -2,6 +2,8 @@
 # the inputs and libraries of that script.
 # shellcheck disable=SC2154
 
+. atomic-write.sh
+. k3s-journal.sh
 . newest-snapshot.sh
 
 # The digest of the last change that was rolled back, and its known error or else its reason. Later plans ask before

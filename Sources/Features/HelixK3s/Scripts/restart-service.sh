@@ -4,7 +4,8 @@
 # `HealthGate.localChecks` has the same checks for steps that do not roll back, but accepts one renewal of the lease.
 # shellcheck disable=SC2031,SC2034,SC2154
 
-. node-health.sh
+. server-health.sh
+. uptime.sh
 . k3s-journal.sh
 . record-service-files.sh
 . verify-binary.sh

@@ -1,5 +1,5 @@
-# The part of restart-k3s.sh that saves a SQLite datastore before an upgrade, and restores it in a rollback. It
-# requires staged-files.sh.
+# The part of restart-k3s.sh that saves a SQLite datastore before an upgrade, and restores it in a rollback. It uses
+# the inputs of that script.
 
 . sqlite.sh
 . container-restart.sh

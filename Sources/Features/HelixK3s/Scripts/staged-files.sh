@@ -5,6 +5,7 @@
 # or has started. With this log, the next run resumes after a power loss at any point.
 # shellcheck disable=SC2154
 
+. atomic-write.sh
 . selinux-label.sh
 . k3s-label.sh
 . drop-in-link.sh

@@ -78,24 +78,20 @@ struct K3sRestart {
 
   private var script: String {
     renderScript(
-      .restartK3s(verifyChange: verification.library),
-      [
-        "host": node.host, "node": node.name, "role": node.role.rawValue,
-        "service": service, "version": expectedVersion?.description ?? "",
-        "has_network": node.cluster.providesNetwork,
-        "startup_taints": node.cluster.startupTaints.joined(separator: " "),
-        "files": files.map(\.path).joined(separator: " "),
-        "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
-        "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
-        "rotation": rotationSubject, "watch": watchSeconds, "longest": Self.healthTimeout,
-        "watch_setting": node.cluster.rollout.watchSeconds,
-        "may_overlap_server": mayOverlapServer,
-        "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
-        "resumes": isResuming, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
-        "etcd_snapshot_prefix": pathPrefix(ofSnapshot: etcdSnapshot),
-        "rollback_heading": BackgroundScript.failedRollbackHeading,
-        "restores_data": snapshot?.changesMinorVersion == true ? "always" : "if-needed",
-      ])
+      .restartK3s(
+        host: node.host, node: node.name, role: node.role.rawValue, service: service,
+        version: expectedVersion?.description ?? "", hasNetwork: node.cluster.providesNetwork,
+        startupTaints: node.cluster.startupTaints.joined(separator: " "),
+        files: files.map(\.path).joined(separator: " "), digest: RolledBackChange.digest(of: files),
+        removed: files.filter(\.isRemoval).map(\.path).joined(separator: " "),
+        canRollBack: canRollBack, rotation: rotationSubject, watch: watchSeconds,
+        watchSetting: node.cluster.rollout.watchSeconds, mayOverlapServer: mayOverlapServer,
+        longest: Self.healthTimeout, knownErrors: Self.knownErrors, fatalErrors: Self.fatalErrors,
+        resumes: isResuming, snapshotPrefix: pathPrefix(ofSnapshot: snapshot?.name),
+        restoresData: snapshot?.changesMinorVersion == true ? "always" : "if-needed",
+        etcdSnapshotPrefix: pathPrefix(ofSnapshot: etcdSnapshot),
+        rollbackHeading: BackgroundScript.failedRollbackHeading, verifyChange: verification.library)
+    )
   }
 
   private var rotationSubject: String {

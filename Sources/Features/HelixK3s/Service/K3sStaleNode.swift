@@ -26,7 +26,7 @@ struct K3sStaleNode: K3sResource {
   ///
   /// Hosts are read concurrently, so a joining server can report no data just before another lists it as a voter.
   private static let laterState = Fact<K3sHostState>(
-    "k3s-state-later", command: K3sHostState.fact.request.command,
+    "k3s-state-later", command: K3sHostState.fact.request.program,
     setup: K3sHostState.fact.request.setup, redaction: SettingsRedaction.standard,
     parse: K3sHostState.fact.parse,
     summary: K3sHostState.fact.summary)

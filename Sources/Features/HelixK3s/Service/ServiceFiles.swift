@@ -24,7 +24,8 @@ package enum ServiceFiles {
   }
 
   static func recordScript(_ unit: String) -> String {
-    "\(ScriptLibrary.recordServiceFiles)\nhelix_record_service_files \(shellQuoted(unit))"
+    renderScript(
+      "\(ScriptLibrary.recordServiceFiles)\nhelix_record_service_files \(shellQuoted(unit))")
   }
 
   /// Returns the service files that earlier tasks in this run will write or delete.

@@ -226,11 +226,12 @@ extension ServiceSteps {
   }
 
   private var caHashScript: String {
-    """
-    set -e
-    \(ScriptLibrary.caHash)
-    helix_ca_hash <\(node.dataDirectory.serverCA)
-    """
+    renderScript(
+      """
+      set -e
+      \(ScriptLibrary.caHash)
+      helix_ca_hash <\(node.dataDirectory.serverCA)
+      """)
   }
 }
 

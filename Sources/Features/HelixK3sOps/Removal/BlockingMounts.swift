@@ -11,7 +11,7 @@ struct BlockingMounts {
 
   static let fact = Fact<[String]>(
     "k3s-blocking-mounts",
-    command: renderScript(.blockingMountsFact),
+    command: .blockingMountsFact,
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard lines.has("whole") else {

@@ -71,20 +71,21 @@ struct K3sServerURL: Resource {
   ///
   /// The script preserves the file's mode. It also preserves the modification time, so that no restart appears pending.
   static func replacementScript(from old: String, to new: String) -> String {
-    """
-    set -e
-    umask 077
-    cp -p \(K3sPaths.config) \(K3sPaths.config).new
-    awk -v old=\(shellQuoted(old)) -v new=\(shellQuoted(new)) '
-      { start = match($0, /(^|[{,])[ \\t]*["\\047]?server["\\047]?[ \\t]*:/); if (start) is_due = 1 }
-      is_due && (at = index(substr($0, start + 1), old)) {
-        $0 = substr($0, 1, start + at - 1) new substr($0, start + at + length(old)); is_due = 0 }
-      { print }' \(K3sPaths.config) >\(K3sPaths.config).new
-    touch -r \(K3sPaths.config) \(K3sPaths.config).new
-    \(ScriptLibrary.selinuxLabel)
-    helix_keep_label \(K3sPaths.config).new \(K3sPaths.config)
-    sync \(K3sPaths.config).new 2>/dev/null || sync
-    mv -f \(K3sPaths.config).new \(K3sPaths.config)
-    """
+    renderScript(
+      """
+      set -e
+      umask 077
+      cp -p \(K3sPaths.config) \(K3sPaths.config).new
+      awk -v old=\(shellQuoted(old)) -v new=\(shellQuoted(new)) '
+        { start = match($0, /(^|[{,])[ \\t]*["\\047]?server["\\047]?[ \\t]*:/); if (start) is_due = 1 }
+        is_due && (at = index(substr($0, start + 1), old)) {
+          $0 = substr($0, 1, start + at - 1) new substr($0, start + at + length(old)); is_due = 0 }
+        { print }' \(K3sPaths.config) >\(K3sPaths.config).new
+      touch -r \(K3sPaths.config) \(K3sPaths.config).new
+      \(ScriptLibrary.selinuxLabel)
+      helix_keep_label \(K3sPaths.config).new \(K3sPaths.config)
+      sync \(K3sPaths.config).new 2>/dev/null || sync
+      mv -f \(K3sPaths.config).new \(K3sPaths.config)
+      """)
   }
 }

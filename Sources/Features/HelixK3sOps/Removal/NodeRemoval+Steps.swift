@@ -51,13 +51,14 @@ extension NodeRemoval {
     guard let node = found.nodeToStop else { return [] }
     let isStillMember = found.isEtcdMember && !found.isNeededForQuorum
     // Kill the containers too. They would otherwise keep running while the cluster starts their replacements.
-    let script = """
+    let script = renderScript(
+      """
       \(ScriptLibrary.killK3s)
       unit=$(helix_k3s_service \(node.role.rawValue)).service
       if systemctl cat "$unit" >/dev/null 2>&1; then systemctl disable --quiet --now "$unit"; fi
       helix_kill_k3s \(NetworkCleanup(node).arguments.map(shellQuoted).joined(separator: " "))
       rm -f \(K3sPaths.noRestartDropIn)
-      """
+      """)
     return singleStep(
       "stop", "stop and disable k3s on \(node.host)", on: node.host,
       (isStillMember ? [.run(script: EtcdLeadership.transferScript)] : []) + [.run(script: script)],
@@ -103,12 +104,13 @@ extension NodeRemoval {
   private var nodeNotReadyWait: Wait {
     var wait = Wait(
       "node \(name) is no longer Ready",
-      script: """
+      script: renderScript(
+        """
         \(ScriptLibrary.kubectl)
         node=$(helix_kubectl_within 20 get node \(shellQuoted(name)) --ignore-not-found \\
           -o jsonpath='{.metadata.name} Ready={.status.conditions[?(@.type=="Ready")].status}') || exit 1
         case $node in '' | *False | *Unknown) ;; *) echo "$node"; exit 1 ;; esac
-        """, timeout: 180, interval: 2)
+        """), timeout: 180, interval: 2)
     wait.remedy =
       "check that \(name) is the lost machine; if it is, power it off and repeat the command"
     return wait

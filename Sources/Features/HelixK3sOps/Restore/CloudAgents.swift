@@ -40,8 +40,7 @@ struct CloudAgents: Sendable {
 
   private func stopInstructions(awaitsAPI: Bool) -> [Instruction] {
     guard let autoscaler else { return [] }
-    let script = renderScript(
-      .restoreStopAutoscaler, ["deployment": autoscaler, "awaits_api": awaitsAPI])
+    let script = renderScript(.restoreStopAutoscaler(deployment: autoscaler, awaitsAPI: awaitsAPI))
     let title = awaitsAPI ? "stop \(autoscaler) while k3s starts" : "stop \(autoscaler)"
     return [.launch(BackgroundScript(title, script: script, timeout: 600))]
   }

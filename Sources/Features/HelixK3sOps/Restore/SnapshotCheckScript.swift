@@ -51,15 +51,12 @@ struct SnapshotCheckScript {
 
   func instruction(titled title: String) -> Instruction {
     let script = renderScript(
-      .snapshotCheck,
-      [
-        "snapshot": path, "url": download?.url ?? "", "keeps_download": keepsDownload,
-        "upload_destination": uploadDestination ?? "",
-        "download_fails": (download?.fails ?? .always).rawValue,
-        "newer_version": newerVersion.rawValue, "secret_name": token.rawValue,
-        "checks_encryption": checksEncryption,
-        "is_sqlite": path.hasSuffix(SQLiteServer.snapshotSuffix), "note_prefix": Command.notePrefix,
-      ])
+      .snapshotCheck(
+        snapshot: path, url: download?.url ?? "", uploadDestination: uploadDestination ?? "",
+        keepsDownload: keepsDownload, downloadFails: (download?.fails ?? .always).rawValue,
+        newerVersion: newerVersion.rawValue, checksEncryption: checksEncryption,
+        secretName: token.rawValue, isSqlite: path.hasSuffix(SQLiteServer.snapshotSuffix),
+        notePrefix: Command.notePrefix))
     let curlConfig: TemplateText = download?.curlConfig ?? ""
     return .feed(
       StdinScript(title, script: script, input: "\(secret: token.coded(.trimmed))\n\(curlConfig)"))

@@ -54,13 +54,11 @@ extension SnapshotRestore {
     else { return nil }
     let key: String = bucket.key(of: name, in: source.folder ?? bucket.folder)
     let script = renderScript(
-      .snapshotCheckLocal,
-      [
-        "snapshot": name, "url": "s3://\(bucket.name)/\(key)",
-        "secret_name": cluster.token.rawValue,
-        "is_required": source.stopsRunningCluster && !allowsUnverified,
-        "note_prefix": Command.notePrefix,
-      ], arguments: bucket.cliOptions + ["--key", key])
+      .snapshotCheckLocal(
+        snapshot: name, url: "s3://\(bucket.name)/\(key)",
+        isRequired: source.stopsRunningCluster && !allowsUnverified,
+        secretName: cluster.token.rawValue, notePrefix: Command.notePrefix,
+        arguments: bucket.cliOptions + ["--key", key]))
     let result: TemplateText = source.download == nil ? "" : "\(learned: Self.serverResult)"
     let curlConfig: TemplateText = source.download?.curlConfig ?? ""
     let check = StdinScript(

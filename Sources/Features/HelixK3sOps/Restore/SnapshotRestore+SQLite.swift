@@ -12,11 +12,9 @@ extension SnapshotRestore {
   func replaceSQLite(with source: Source) -> [Step] {
     let host = source.server.host
     let script = renderScript(
-      .restoreSqlite,
-      [
-        "snapshot": source.path ?? "",
-        "prefix": SnapshotList.pathPrefix("before-restore", of: cluster, on: host),
-      ])
+      .restoreSqlite(
+        snapshot: source.path ?? "",
+        prefix: SnapshotList.pathPrefix("before-restore", of: cluster, on: host)))
     let restore = BackgroundScript(
       "restore the SQLite datastore", script: script, timeout: 2 * SQLiteServer.copyTimeout)
     return [

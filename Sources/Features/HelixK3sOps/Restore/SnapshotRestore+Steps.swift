@@ -46,25 +46,27 @@ extension SnapshotRestore {
   /// The reset completes in the background even if the run is interrupted. `ClusterState` then finds both markers.
   private var disableK3sAndMarkData: Instruction {
     .run(
-      script: """
+      script: renderScript(
+        """
         # disable k3s and mark the etcd data
         \(ScriptLibrary.dataDir)
         ! systemctl cat k3s.service >/dev/null 2>&1 || systemctl disable --quiet k3s.service || exit
         etcd=\(K3sDataDirectory.shellVariable.etcd)
         [ ! -d "$etcd" ] || printf '%s\\n' \(shellQuoted(markerLine)) >>"$etcd/helix-stopped-for" || exit
         sync "$etcd/helix-stopped-for" "$etcd" /etc/systemd/system/*.wants 2>/dev/null || :
-        """)
+        """))
   }
 
   /// Stops k3s; if k3s is running, first deletes any marker left by a completed restore.
   private var stopK3s: Instruction {
     .run(
-      script: """
+      script: renderScript(
+        """
         # stop k3s
         \(ScriptLibrary.dataDir)
         if systemctl is-active --quiet k3s.service; then rm -f \(Self.markerFile); fi
         \(Self.stopCommand)
-        """)
+        """))
   }
 
   /// Stops k3s and keeps the marker of an unfinished restore, whose server may be running after a reboot.
@@ -78,14 +80,15 @@ extension SnapshotRestore {
   /// Such a server would start a new cluster if it rebooted before the next apply.
   private var moveDataAside: Instruction {
     .run(
-      script: """
+      script: renderScript(
+        """
         # move the etcd data aside
         \(ScriptLibrary.dataDir)
         helix_with_config_files helix_file_records | grep -q '^key\tserver\t' ||
           systemctl disable --quiet k3s.service || :
         etcd=\(K3sDataDirectory.shellVariable.etcd)
         [ ! -d "$etcd" ] || mv "$etcd" "$etcd-before-restore-$(date +%s)"
-        """)
+        """))
   }
 
   static let resetStepName = "reset"
@@ -96,13 +99,11 @@ extension SnapshotRestore {
     let host = source.server.host
     let origin = source.path == nil ? "the surviving member's data" : "snapshot \(name)"
     let script = renderScript(
-      .restoreReset,
-      [
-        "marker": markerLine, "snapshot": source.path ?? "",
-        "is_remote": source.isRemote, "prefers_download": source.download != nil,
-        "deletes_download": source.isRemote && part == .whole, "uses_own_data": source.path == nil,
-        "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
-      ])
+      .restoreReset(
+        marker: markerLine, snapshot: source.path ?? "", isRemote: source.isRemote,
+        prefersDownload: source.download != nil, deletesDownload: source.isRemote && part == .whole,
+        usesOwnData: source.path == nil, directory: SnapshotList.directory(of: cluster, on: host),
+        s3Flag: s3Flag(source)))
     return [
       step(
         Self.resetStepName, "restore etcd from \(origin) on \(host)", on: host,
@@ -143,12 +144,15 @@ extension SnapshotRestore {
       .learn(
         JoinPoint.Identity.name,
         script:
-          "set -e\n\(ScriptLibrary.caHash)\nhelix_ca_hash <\(node(server).dataDirectory.serverCA)"),
+          renderScript(
+            "set -e\n\(ScriptLibrary.caHash)\nhelix_ca_hash <\(node(server).dataDirectory.serverCA)"
+          )),
       .feed(
         StdinScript(
           "record the current CA",
           script:
-            "\(ScriptLibrary.caHistory)\nread -r wanted\nhelix_record_restored_ca \"$wanted\"",
+            renderScript(
+              "\(ScriptLibrary.caHistory)\nread -r wanted\nhelix_record_restored_ca \"$wanted\""),
           input: caHashLine)),
     ]
     return [
@@ -164,12 +168,9 @@ extension SnapshotRestore {
   func deleteStaleNodes(on host: HostName, _ peers: Peers) -> [Step] {
     let keptLabel: String = keepsPoolNodes ? CloudAgents.poolLabel : cloudAgents?.label ?? ""
     let script = renderScript(
-      .restoreDeleteNodes,
-      [
-        "machines": peers.machines.map { "\($0.name) \($0.id)" }.joined(separator: "\n"),
-        "declared": cluster.members.map(\.nodeName).joined(separator: " "),
-        "kept_label": keptLabel,
-      ])
+      .restoreDeleteNodes(
+        machines: peers.machines.map { "\($0.name) \($0.id)" }.joined(separator: "\n"),
+        declared: cluster.members.map(\.nodeName).joined(separator: " "), keptLabel: keptLabel))
     return [
       step(
         "forget", "delete stale Node objects using the API on \(host)", on: host,
@@ -181,7 +182,7 @@ extension SnapshotRestore {
   func prepareToRejoin(_ restored: HostName, _ peers: Peers) -> [Step] {
     func prepare(_ host: HostName, _ role: K3sNodeRole, title: String) -> Step {
       let script = renderScript(
-        .restoreRejoin, ["role": role.rawValue, "may_restart": peers.olderBinaries[host] == nil])
+        .restoreRejoin(role: role.rawValue, mayRestart: peers.olderBinaries[host] == nil))
       return step(
         "detach-\(host)", title, on: host,
         (peers.joinAddressUpdates[host].map { [$0] } ?? []) + [

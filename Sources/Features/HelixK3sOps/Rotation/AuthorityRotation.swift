@@ -116,11 +116,12 @@ extension AuthorityRotation {
   }
 
   func createAuthorities(on server: HostName) -> [Step] {
-    let hash = """
+    let hash = renderScript(
+      """
       \(ScriptLibrary.dataDir)
       \(ScriptLibrary.caHash)
       helix_ca_hash <\(Self.directory)/tls/server-ca.crt
-      """
+      """)
     return [
       step(
         "make", "create a new CA on \(server)", on: server,
@@ -148,7 +149,8 @@ extension AuthorityRotation {
 
   func storeInDatastore(on server: HostName) -> [Step] {
     // On failure, print the journal entry, because k3s reports the cause only there.
-    let script = """
+    let script = renderScript(
+      """
       # store the new CA
       \(ScriptLibrary.dataDir)
       \(ScriptLibrary.supervisorURL)
@@ -156,7 +158,7 @@ extension AuthorityRotation {
         journalctl -u k3s -n 200 -o cat | grep 'certificate error' | tail -n 1 >&2
         exit 1
       }
-      """
+      """)
     return [
       step(
         Self.storeStep.name, "store the new CA in the datastore on \(server)", on: server,
@@ -189,7 +191,9 @@ struct NewAuthoritiesSnapshot: Resource {
       step(
         "tidy", "delete the temporary copy of the CA keys on \(server)", on: server,
         run:
-          "# delete the staged CA\n\(ScriptLibrary.dataDir)\nrm -rf \(AuthorityRotation.directory)")
+          renderScript(
+            "# delete the staged CA\n\(ScriptLibrary.dataDir)\nrm -rf \(AuthorityRotation.directory)"
+          ))
     )
     return .change(change)
   }

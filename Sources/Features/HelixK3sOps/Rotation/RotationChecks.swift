@@ -100,9 +100,11 @@ extension Fact where Value == Bool {
   ) -> Self {
     Fact(
       id,
-      command: libraries.map { "\($0)\n" }.joined()
-        + (other.map { "[ \(path) -nt \($0) ] || " } ?? "")
-        + "[ ! -e \(path) ] || [ $(($(date +%s) - $(stat -c %Y \(path)))) -ge 3600 ] || echo recent",
+      command: """
+        \(Script(lines: libraries.map(Script.init)))
+        \(other.map { "[ \(path) -nt \($0) ] || " } ?? "")[ ! -e \(path) ] ||
+          [ $(($(date +%s) - $(stat -c %Y \(path)))) -ge 3600 ] || echo recent
+        """,
       parse: { FactLines($0.output).has("recent") }, summary: { $0 ? "recent" : "not recent" })
   }
 }

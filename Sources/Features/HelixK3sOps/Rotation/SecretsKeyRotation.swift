@@ -133,11 +133,12 @@ struct SecretsKeyRotation: Resource {
 struct SecretsKeysMatch: Resource {
   static let matchingKeysWait = Wait(
     "all servers have the same encryption keys",
-    script: """
+    script: renderScript(
+      """
       \(ScriptLibrary.dataDir)
       \(ScriptLibrary.supervisorURL)
       \(K3sPaths.binary) secrets-encrypt status -o json ${helix_data_flag:+"$helix_data_flag"} | grep -q '"hashmatch": *true'
-      """,
+      """),
     timeout: 300, interval: 2)
   let cluster: K3sCluster
 
@@ -186,7 +187,7 @@ extension SecretsKeyRotation {
     }
 
     var script: String {
-      renderScript(.rotateSecretsKey, ["subcommand": rawValue, "result": resultingStage])
+      renderScript(.rotateSecretsKey(subcommand: rawValue, result: resultingStage))
     }
   }
 }
@@ -199,7 +200,8 @@ extension SecretsKeyRotation {
   /// An interrupted stage can leave the key file newer than the datastore's copy, which makes k3s exit at startup. The
   /// datastore still has every key in use (k3s pkg/cluster/bootstrap.go, `ReconcileBootstrapData`).
   func repairServers(_ hosts: [HostName]) -> [Step] {
-    let moveKeysAside = """
+    let moveKeysAside = renderScript(
+      """
       # move the encryption keys aside
       \(BinaryRecord.verifyScript)
       \(ScriptLibrary.dataDir)
@@ -209,7 +211,7 @@ extension SecretsKeyRotation {
       done
       systemctl reset-failed k3s.service 2>/dev/null || :
       systemctl --no-block restart k3s.service
-      """
+      """)
     return hosts.map { host in
       let node = cluster.node(
         .init(host: host, address: ""), .server, at: cluster.version.location, for: .apply)

@@ -61,7 +61,7 @@ struct EtcdDefragmentation: Resource {
   private func defragmentStep(_ server: K3sCluster.Member, isLast: Bool) -> Step {
     let node = cluster.node(server, .server, at: location ?? cluster.version.location, for: .apply)
     let healthy = HealthGate(node: node).etcdIsHealthy
-    let script = renderScript(.etcdDefragment, ["is_last": isLast])
+    let script = renderScript(.etcdDefragment(isLast: isLast))
     return step(
       server.nodeName, "defragment etcd on \(server.host)", on: server.host,
       [
@@ -76,12 +76,12 @@ struct EtcdDefragmentation: Resource {
   /// that the member is part of the quorum.
   private static func toleratingNoSpace(_ healthy: Wait) -> Wait {
     var wait = healthy
-    wait.script = """
-      \(ScriptLibrary.etcdAPI)
+    wait.script = renderScript(
+      """
       \(ScriptLibrary.etcdAlarms)
       [ -z "$(helix_full_members)" ] || exit 0
       \(healthy.script)
-      """
+      """)
     return wait
   }
 }

@@ -1,6 +1,10 @@
 # `helix_diagnose_chart` prints why a chart is not ready. It takes the arguments of `helix_chart`, and
 # `ChartRollout.knownErrors` matches its lines.
 
+. rollout-state.sh
+. chart-state.sh
+. pod-diagnosis.sh
+
 # shellcheck disable=SC2154  # The variables are those of rollout-state.sh and chart-state.sh.
 helix_diagnose_chart() {
   helix_job=helm-install-$2

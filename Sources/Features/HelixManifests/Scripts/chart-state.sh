@@ -3,6 +3,8 @@
 # sets `undeployed` to the status of a release that is not deployed, or else `behind` to the workloads that are not
 # rolled out. `ChartRollout` explains why the Job's age and the release's status count.
 
+. kubectl.sh
+. workload-rollout.sh
 . api-time.sh
 . helm-releases.sh
 

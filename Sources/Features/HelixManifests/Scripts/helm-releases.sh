@@ -1,3 +1,5 @@
+. kubectl.sh
+
 # `helix_release_revisions NAME` prints `NAMESPACE/NAME STATUS` for each revision of a Helm release that is not
 # superseded, newest first. An empty NAME selects all releases.
 #

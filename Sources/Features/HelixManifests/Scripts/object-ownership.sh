@@ -1,6 +1,8 @@
 # Functions for an object in the record of applied objects. Both take APIVERSION KIND NAMESPACE NAME; the
 # namespace of a cluster-scoped object is `-`.
 
+. kubectl.sh
+
 # Prints the JSON that identifies the object to kubectl.
 helix_stub() {
   helix_place=

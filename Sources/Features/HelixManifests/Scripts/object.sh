@@ -3,6 +3,8 @@
 # Its API version, kind, name and namespace, as one line of JSON.
 helix_object_stub=${helix_object_stub?}
 
+. kubectl.sh
+
 # `helix_on_object ARGUMENT…` runs kubectl on the object.
 helix_on_object() { printf '%s\n' "$helix_object_stub" | helix_kubectl "$@" -f -; }
 

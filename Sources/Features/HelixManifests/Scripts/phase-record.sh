@@ -1,5 +1,7 @@
 # Functions for the ConfigMap that records phases and completed Jobs; see `PhaseRecord`.
 
+. kubectl.sh
+
 # `helix_read_record JSONPATH` prints entries of the record, or nothing if it does not exist.
 helix_read_record() {
   helix_kubectl -n kube-system get configmap helix-infra-phases --ignore-not-found -o jsonpath="$1"

@@ -3,6 +3,8 @@
 # The last line with a known error wins, so events come first: they outlive their cause. Of lines that differ only
 # in a pod's name, UID or address, the last one is printed.
 
+. kubectl.sh
+
 # `helix_rows_of NAME` keeps the rows of an object and of those that it generates. The suffixes of generated names
 # are numbers, or letters without vowels (apimachinery pkg/util/rand).
 helix_rows_of() {

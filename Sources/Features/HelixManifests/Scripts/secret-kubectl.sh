@@ -1,4 +1,4 @@
-# Replaces kubectl.sh in the steps that change a Secret.
+# Replaces `helix_kubectl` in the steps that change a Secret.
 #
 # The API or a webhook may quote values that the redaction cannot find, such as previous or very short ones. Therefore
 # warnings are dropped, and only known phrases of an error are shown.

@@ -6,6 +6,8 @@
 # The field managers of kubectl's commands, separated by `|`.
 helix_manual_managers=${helix_manual_managers?}
 
+. kubectl.sh
+
 helix_apply_once() {
   helix_manifest | helix_kubectl apply --server-side --field-manager=helix-infra "$@" -f -
 }

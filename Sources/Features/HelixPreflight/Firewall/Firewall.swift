@@ -6,7 +6,7 @@ struct Firewall: Sendable {
   var filters: [PacketFilter] = []
 
   static let fact = Fact<Firewall>(
-    "k3s-firewall", command: renderScript(.firewallFact),
+    "k3s-firewall", command: .firewallFact,
     parse: { Firewall(FactLines($0.output)) },
     summary: { firewall in
       let names = firewall.filters.map(\.manager.name).uniqued()

@@ -100,7 +100,7 @@ extension MemoryCgroup {
 
   private static func verify(_ path: String, is content: String) -> Instruction {
     .run(
-      titled: "verify \(path)", renderScript(.verifyBootFile, ["path": path, "content": content]))
+      titled: "verify \(path)", renderScript(.verifyBootFile(path: path, content: content)))
   }
 
   /// FAT has no owners or modes to preserve, so the copy takes only the content.

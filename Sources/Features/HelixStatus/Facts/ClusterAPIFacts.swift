@@ -31,9 +31,8 @@ struct ClusterAPIFacts: Sendable, Hashable {
     "k3s-api", command: command, parse: parse,
     summary: { $0.conditions == nil ? "no answer" : "answers" })
 
-  private static let command = renderScript(
-    .clusterMessages,
-    ["helix_template": template, "helix_backup_template": BackupSchedule.template])
+  private static let command: Script = .clusterMessages(
+    template: template, backupTemplate: BackupSchedule.template)
 
   private static let template =
     NodeSummary.template + UpgradePlanState.template + ComponentState.template

@@ -27,7 +27,7 @@ enum EndpointRequest: Sendable, Hashable {
   static func fact(url: String, tls: String) -> Fact<EndpointRequest> {
     Fact<EndpointRequest>(
       "k3s-endpoint-request",
-      command: renderScript(.endpointRequest, ["helix_url": url, "helix_tls": tls]),
+      command: .endpointRequest(url: url, tls: tls),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         if lines.has("served") { return .served }

@@ -71,7 +71,7 @@ struct HostVitals: Sendable, Hashable {
   var restarts: [String: Int]
 
   static let fact = Fact<HostVitals>(
-    "host-vitals", command: renderScript(.hostVitals),
+    "host-vitals", command: .hostVitals,
     setup: unitCache, parse: parse,
     summary: { vitals in
       vitals.restarts.sorted { $0.key > $1.key }

@@ -21,7 +21,7 @@ struct SnapshotSchedule: Sendable, Hashable {
 
   static let fact = Fact<SnapshotSchedule>(
     "k3s-snapshot-schedule",
-    command: renderScript(.snapshotSchedule),
+    command: .snapshotSchedule,
     setup: unitCache, parse: parse, summary: { $0.savedAt.map(String.init) ?? "none" })
 
   @Sendable

@@ -43,7 +43,7 @@ package struct SystemFacts: Sendable, Hashable {
 
 extension SystemFacts {
   static let fact = Fact<SystemFacts>(
-    "system", command: renderScript(.systemFacts), parse: parse,
+    "system", command: .systemFacts, parse: parse,
     summary: \.summary)
 
   @Sendable

@@ -34,11 +34,9 @@ package struct JournalQuery: Hashable, Sendable {
   /// The read-only script that prints a `JournalPage`; it needs root.
   package var script: String {
     renderScript(
-      .journalPage,
-      [
-        "cursor": cursor ?? "", "since": since ?? "", "lines": lines.map { "\($0)" } ?? "",
-        "search": searchLines,
-      ])
+      .journalPage(
+        cursor: cursor ?? "", since: since ?? "", lines: lines.map { "\($0)" } ?? "",
+        search: searchLines))
   }
 
   /// The command that runs `script`.

@@ -167,7 +167,7 @@ struct SiteCheckTests {
   func stoppedOverSSH() throws {
     try folder.write("frankfurt\n", to: "moved")
     #expect(try runSiteCheck("", status: "404").status == 1)
-    _ = try run("\(ScriptLibrary.siteGeneration)\nremember 6\nremember 2")
+    _ = try run(renderScript("\(ScriptLibrary.siteGeneration)\nremember 6\nremember 2"))
     #expect(try runSiteCheck("home", generation: 5).status == 1)
     #expect(text("moved") == "frankfurt\n")
   }

@@ -154,7 +154,7 @@ struct WebhookPauseTests {
     let secret = "\(cluster.namespace).node-password.k3s"
     func kubectl(_ arguments: String) throws -> String {
       try cluster.api.server.perform(
-        "\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system \(arguments)"
+        renderScript("\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system \(arguments)")
       ).all
     }
     _ = try kubectl("create secret generic \(secret)")

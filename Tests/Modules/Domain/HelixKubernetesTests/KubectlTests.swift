@@ -14,7 +14,8 @@ struct KubectlTests {
     try host.program(
       "k3s", "\(launcherLog)\necho \"Warning: $NO_PROXY\" >&2\ncat\nexit \(status)")
     let result = try host.apply(
-      "\(ScriptLibrary.kubectl)\nprintf manifest | helix_kubectl apply -f -", in: shell)
+      renderScript("\(ScriptLibrary.kubectl)\nprintf manifest | helix_kubectl apply -f -"),
+      in: shell)
     #expect(result.status == status)
     #expect(result.output == "manifest")
     #expect(result.errors == "Warning: *\n")

@@ -66,12 +66,13 @@ struct PackageManagerTests {
     try host.stub("sleep", ": >release\nexec /bin/sleep 0.1")
     // Hide the lock file from the first check to simulate the race.
     let output = try host.output(
-      of: """
+      of: renderScript(
+        """
         \(ScriptLibrary.packageChange)
         mv var/lib/apt/lists/lock hidden
         attempt() { if [ -e hidden ]; then mv hidden var/lib/apt/lists/lock; return 100; fi; echo done; }
         helix_apt_run attempt
-        """)
+        """))
     #expect(output.hasPrefix("waiting for process") && output.hasSuffix("done\n"))
     #expect(holder.finish().status == 0)
   }

@@ -190,13 +190,14 @@ struct ContainerRestartTests {
     }
     try api.kubectl("create -f -", input: manifest)
     let result = try api.server.perform(
-      """
-      \(ScriptLibrary.containerRestart)
-      helix_data=
-      helix_crictl() { echo '"containers": []'; }
-      helix_kubectl_within() { shift 3; /usr/local/bin/k3s kubectl "$@"; }
-      helix_read_containers \(api.namespace) | cut -d ' ' -f 3-
-      """)
+      renderScript(
+        """
+        \(ScriptLibrary.containerRestart)
+        helix_data=
+        helix_crictl() { echo '"containers": []'; }
+        helix_kubectl_within() { shift 3; /usr/local/bin/k3s kubectl "$@"; }
+        helix_read_containers \(api.namespace) | cut -d ' ' -f 3-
+        """))
     let expected = """
       stateful main e Always x7368 x
       stateful sidecar c Never
@@ -213,7 +214,9 @@ struct ContainerRestartTests {
     try host.write("password", to: "etc/rancher/node/password")
     try host.write("9000000000\n", to: "var/lib/helix-infra/k3s-restore")
     try host.write("9000000000\n", to: Self.doneMarker)
-    _ = try host.apply([.run(script: "\(ScriptLibrary.restoreRecord)\nhelix_record_restore")])
+    _ = try host.apply([
+      .run(script: renderScript("\(ScriptLibrary.restoreRecord)\nhelix_record_restore"))
+    ])
     let state = try host.ask(K3sHostState.fact)
     #expect(state.restoreTime == 9_000_000_001)
     #expect(state.earliestContainerStartTime == 9_000_000_000)

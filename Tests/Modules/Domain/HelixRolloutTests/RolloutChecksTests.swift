@@ -25,15 +25,18 @@ struct RolloutChecksTests {
     let host = try ShellHost()
     try host.program("sleep", ":")
     return try host.apply([
-      .run(script: "cd \"$ROOT\"\n\(library(checks))\nhelix_checks_before baseline\n\(change)"),
+      .run(
+        script: renderScript(
+          "cd \"$ROOT\"\n\(library(checks))\nhelix_checks_before baseline\n\(change)")),
       // Poll in a separate shell, to simulate resuming an interrupted restart.
       .run(
-        script: """
+        script: renderScript(
+          """
           cd "$ROOT"
           \(library(polling ?? checks))
           exec 9>lock
           helix_checks_poll baseline
-          """),
+          """)),
     ])
   }
 

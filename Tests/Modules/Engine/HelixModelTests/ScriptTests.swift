@@ -2,48 +2,28 @@ import HelixModel
 import TestSupport
 import Testing
 
-@Suite("script files")
+@Suite("scripts and their libraries")
 struct ScriptTests {
-  @Test("substitutes inputs, arguments and libraries, and removes comments")
-  func rendering() {
-    let library = ScriptLibrary(Script("# Greets.\ngreet() { echo hello; }\n"))
-    let chosen = ScriptLibrary(Script("b=${b?}"), ["b": 2])
-    let source = """
-      #!/bin/sh
-      # The node.
-      node=${node?}
-      count=${count?}
-      is_new=${is_new?}
-      set -- "$@"
-
-      . greet.sh
-      . chosen.sh # from the caller
-        # Only unindented lines are replaced.
-        node=${node?}
-      echo "${#node}" # stays
-      """
-    let script = renderScript(
-      Script(source).including(["greet.sh": library]).including(["chosen.sh": chosen]),
-      ["node": "a b", "count": 3, "is_new": false], arguments: ["x", ""])
+  @Test("has each library once, at its first use")
+  func linking() {
+    let base = ScriptLibrary("base() { :; }")
+    let user = ScriptLibrary("\(base)\nuser() { base; }")
     #expect(
-      script == """
-        #!/bin/sh
-        node='a b'
-        count=3
-        is_new=false
-        set -- x ''
-        greet() { echo hello; }
-        b=2
-          node=${node?}
-        echo "${#node}" # stays
-        """)
+      renderScript("set -e\n\(user)\n\(base)\nuser \(3)")
+        == "set -e\nbase() { :; }\nuser() { base; }\n\nuser 3")
   }
 
-  @Test("a parsed script takes new inputs")
-  func reuse() {
-    let script = Script("a=${a?}\necho 1")
-    #expect(renderScript(script, ["a": 1]) == "a=1\necho 1")
-    #expect(renderScript(script, ["a": 2]) == "a=2\necho 1")
+  @Test("a later include does not undo a library that replaces a function")
+  func replacement() throws {
+    let plain = ScriptLibrary("show() { echo plain; }")
+    let quiet = ScriptLibrary("\(plain)\nshow() { echo quiet; }")
+    #expect(try run("sh", ["-c", renderScript("\(quiet)\n\(plain)\nshow")]).output == "quiet\n")
+  }
+
+  @Test("repeats a script that is not a library")
+  func repetition() {
+    let step: Script = "echo 1"
+    #expect(renderScript("\(step); \(step)") == "echo 1; echo 1")
   }
 
   @Test(
@@ -52,8 +32,11 @@ struct ScriptTests {
       "", "it's", "$(false) `false` \\", "one\n\n# two\n. three.sh\n", "'\u{301}; false", "\r\n*",
     ])
   func quoting(text: String) throws {
-    let source = "value=${value?}\nset -- \"$@\"\nprintf '%s|%s' \"$value\" \"$1\""
-    let script = renderScript(Script(source), ["value": text], arguments: [text])
+    let script = renderScript(
+      Script(lines: [
+        Script(variable: "value", text), Script(arguments: [text]),
+        #"printf '%s|%s' "$value" "$1""#,
+      ]))
     #expect(try run("sh", ["-c", script]).output == "\(text)|\(text)")
   }
 }

@@ -13,10 +13,11 @@ struct RawTextTests {
   }
 
   private func output(form: String, in shell: String = "sh") throws -> String {
-    let script = """
+    let script = renderScript(
+      """
       \(ScriptLibrary.rawText)
       printf 'a\\nb: '; printf 'canary\\n\\377 *' | helix_raw \(form) 'a canary'; echo c
-      """
+      """)
     return try run("sh", ["-c", "\(shell) -s"], input: script).output
   }
 

@@ -53,7 +53,9 @@ struct HostFixtureTests {
   func scriptsAreShell(_ fixture: HostCase) throws {
     guard let resource = try? NativeModules.resource(for: fixture.call()) else { return }
     let plan = try planResource(resource, fixture.observation(of: resource))
-    var scripts = resource.requiredFacts.map { $0.request.batchScript ?? $0.request.command }
+    var scripts = resource.requiredFacts.map {
+      renderScript($0.request.batchScript ?? $0.request.program)
+    }
     for case .run(let script) in plan.graph.steps.flatMap(\.instructions) { scripts.append(script) }
     for script in scripts {
       #expect(try run(script: script, in: "sh -n").status == 0, "\(script)")

@@ -45,7 +45,7 @@ struct RotationShellTests {
   }
 
   private func fileHash(_ file: String) throws -> String {
-    try shell("\(ScriptLibrary.caHash)\nhelix_ca_hash <\(file)").output
+    try shell(renderScript("\(ScriptLibrary.caHash)\nhelix_ca_hash <\(file)")).output
   }
 
   @Test(
@@ -100,7 +100,8 @@ struct RotationShellTests {
   func singleCertificateHash() throws {
     #expect(try fileHash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(
-      try shell("echo none >none\n\(ScriptLibrary.caHash)\nhelix_ca_hash <none").output.isEmpty)
+      try shell(renderScript("echo none >none\n\(ScriptLibrary.caHash)\nhelix_ca_hash <none"))
+        .output.isEmpty)
   }
 
   @Test(

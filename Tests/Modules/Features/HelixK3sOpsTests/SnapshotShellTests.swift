@@ -224,7 +224,7 @@ struct SnapshotShellTests {
     try host.program(
       "k3s", #"echo "proxy: $HTTPS_PROXY"; echo 'restart without --cluster-reset flag now'"#)
     let saved = try host.run(
-      .run(script: "\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 9 ls"))
+      .run(script: renderScript("\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 9 ls")))
     #expect(saved.output.hasPrefix("proxy: a b\n"), "\(saved.all)")
   }
 

@@ -23,13 +23,12 @@ struct ApplyScriptTests {
       (["left_path": "{.data.left}"], false, "get apply"),
     ])
   func preparation(inputs: [String: String], isFound: Bool, verbs: String) throws {
-    let defaults = [
-      "helix_force": "", "left_path": "", "preparation": "nothing", "strategy_patch": "",
-      "completion_patch": "",
-    ]
     let script = renderScript(
-      .applyObject(object: try WaitCase.manifest("v1 Pod").library), defaults.merging(inputs) { $1 }
-    )
+      .applyObject(
+        force: "", leftPath: inputs["left_path"] ?? "",
+        preparation: inputs["preparation"] ?? "nothing",
+        strategyPatch: inputs["strategy_patch"] ?? "", completionPatch: "",
+        object: try WaitCase.manifest("v1 Pod").library))
     try kubectl.answer("get", isFound ? "found" : "")
     #expect(try kubectl.perform("exec </dev/null\n\(script)").status == 0)
     let calls = kubectl.calls.map { words(of: $0.replacing("-n kube-system ", with: ""))[0] }
@@ -39,11 +38,9 @@ struct ApplyScriptTests {
   @Test("applies nothing if the record of handed-over objects cannot be read")
   func unreadableRecord() throws {
     let script = renderScript(
-      .applyObject(object: try WaitCase.manifest("v1 Pod").library),
-      [
-        "helix_force": "", "left_path": "{.data.left}", "preparation": "nothing",
-        "strategy_patch": "", "completion_patch": "",
-      ])
+      .applyObject(
+        force: "", leftPath: "{.data.left}", preparation: "nothing", strategyPatch: "",
+        completionPatch: "", object: try WaitCase.manifest("v1 Pod").library))
     try kubectl.answer("get", "", failing: "etcdserver: leader changed")
     #expect(try kubectl.perform("exec </dev/null\n\(script)").status != 0)
     #expect(kubectl.calls.count == 1)
@@ -52,8 +49,7 @@ struct ApplyScriptTests {
   @Test("skips a Secret at apply time if it was handed over to another manager")
   func handedOverSecret() throws {
     let script = renderScript(
-      .applySecret,
-      ["namespace": "a", "name": "b", "existing": "replace", "left_path": "{.data.left}"])
+      .applySecret(namespace: "a", name: "b", existing: "replace", leftPath: "{.data.left}"))
     try kubectl.answer("get", "found")
     #expect(try kubectl.perform("exec </dev/null\n\(script)").status == 0)
     #expect(kubectl.calls.count == 1)

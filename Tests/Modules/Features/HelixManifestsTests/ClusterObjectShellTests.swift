@@ -111,7 +111,9 @@ struct ClusterObjectShellTests {
     #expect(LiveObject.revertedKubectlCommands(on: live, after: after) == ["kubectl-scale"])
     try kubectl.answer("apply", "", failing: refusal)
     let script =
-      "helix_manifest() { echo '{}'; }\nhelix_force=\n\(ScriptLibrary.kubectl)\n\(ScriptLibrary.serverSideApply)\nhelix_apply"
+      renderScript(
+        "helix_manifest() { echo '{}'; }\nhelix_force=\n\(ScriptLibrary.kubectl)\n\(ScriptLibrary.serverSideApply)\nhelix_apply"
+      )
     #expect(try kubectl.perform(script, in: shell).status == 0)
     #expect(
       kubectl.calls.last == "apply --server-side --field-manager=helix-infra --force-conflicts -f -"
@@ -134,7 +136,9 @@ struct ClusterObjectShellTests {
 
           """)
       let script =
-        "helix_manifest() { echo '{}'; }\nhelix_force=\n\(ScriptLibrary.kubectl)\n\(ScriptLibrary.serverSideApply)\nhelix_apply"
+        renderScript(
+          "helix_manifest() { echo '{}'; }\nhelix_force=\n\(ScriptLibrary.kubectl)\n\(ScriptLibrary.serverSideApply)\nhelix_apply"
+        )
       let result = try kubectl.perform(script, in: shell)
       #expect(result.status == 1 && result.errors.contains(other), "\(result)")
     }

@@ -79,7 +79,9 @@ struct DeclaredObjectPruningTests {
 extension RealAPI {
   fileprivate func deleteRecord() throws {
     _ = try server.perform(
-      "\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system delete configmap \(AppliedObjects.name)"
+      renderScript(
+        "\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system delete configmap \(AppliedObjects.name)"
+      )
     )
   }
 

@@ -40,7 +40,9 @@ struct KubectlLogTests {
   @Test("a missing object is gone", arguments: ["sh", "bash", "busybox sh"])
   func missingObject(shell: String) throws {
     let script: String =
-      "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.objectOwnership)\nhelix_ownership v1 Namespace - old"
+      renderScript(
+        "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.objectOwnership)\nhelix_ownership v1 Namespace - old"
+      )
     #expect(try kubectl.perform(script, in: shell).output == "gone\n")
   }
 

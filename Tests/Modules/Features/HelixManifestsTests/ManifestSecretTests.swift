@@ -160,7 +160,7 @@ struct ManifestSecretTests {
       var script: String = instruction.script ?? ""
       if case .feed(let feed) = instruction { script = feed.script }
       let kubectl = ScriptFiles.abridge(script).filter { $0.hasSuffix("kubectl.sh") }
-      #expect(script.contains(ScriptLibrary.secretKubectl.description), "\(kubectl)")
+      #expect(script.contains(ScriptLibrary.secretKubectl.description), renderScript("\(kubectl)"))
       #expect(!kubectl.contains { $0.hasSuffix(" kubectl.sh") })
     }
   }
@@ -174,8 +174,7 @@ struct ManifestSecretTests {
       """
     }
     let script = renderScript(
-      .applySecret,
-      ["namespace": "shop", "name": "db", "existing": "keep", "left_path": "{.data.left}"])
+      .applySecret(namespace: "shop", name: "db", existing: "keep", leftPath: "{.data.left}"))
     #expect(try kubectl.perform("{\n\(script)\n} </dev/null").status == 0)
   }
 

@@ -67,12 +67,15 @@ struct PruningShellTests {
     ] {
       try kubectl.answer("get", owners)
       let script =
-        "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.objectOwnership)\nhelix_ownership v1 Namespace - old"
+        renderScript(
+          "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.objectOwnership)\nhelix_ownership v1 Namespace - old"
+        )
       #expect(try kubectl.perform(script, in: shell).output == word + "\n")
     }
     try kubectl.answer("get", "", failing: "error: no matches for kind \"X\" in version \"y/v1\"")
     let script =
-      "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.objectOwnership)\nhelix_ownership y/v1 X a b"
+      renderScript(
+        "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.objectOwnership)\nhelix_ownership y/v1 X a b")
     #expect(try kubectl.perform(script, in: shell).output == "gone\n")
     try kubectl.answer("get", "", failing: "Unable to connect to the server")
     #expect(try kubectl.perform(script, in: shell).output == "unknown\n")

@@ -28,7 +28,8 @@ extension RealObjectsTests {
   private func resetRecord(on api: RealAPI) throws {
     let deletion =
       "-n kube-system delete configmap \(AppliedObjects.name) helix-infra-phases --ignore-not-found"
-    try api.perform(.run(script: "\(ScriptLibrary.kubectl)\nhelix_kubectl \(deletion)"))
+    try api.perform(
+      .run(script: renderScript("\(ScriptLibrary.kubectl)\nhelix_kubectl \(deletion)")))
     _ = try takeCalls(of: api)
   }
 

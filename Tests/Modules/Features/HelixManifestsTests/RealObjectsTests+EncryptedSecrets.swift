@@ -82,10 +82,11 @@ private struct EncryptedProject {
   func deleteAppliedObjectsRecord() throws {
     try api.perform(
       .run(
-        script: """
+        script: renderScript(
+          """
           \(ScriptLibrary.kubectl)
           helix_kubectl -n kube-system delete configmap \(AppliedObjects.name) --ignore-not-found
-          """))
+          """)))
   }
 
   func plan(_ manifest: String?) throws -> (plan: Plan, store: CombinedSecretStore) {

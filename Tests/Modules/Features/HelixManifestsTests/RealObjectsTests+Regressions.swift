@@ -117,7 +117,8 @@ extension RealObjectsTests {
     let upstream = deployment.json.replacingOccurrences(of: #""type": "Recreate""#, with: "")
     try api.kubectl("create namespace \(ControllerObjects.namespace)")
     let installed = try api.server.perform(
-      "\(ScriptLibrary.kubectl)\nprintf %s \(shellQuoted(upstream)) | helix_kubectl apply -f -")
+      renderScript(
+        "\(ScriptLibrary.kubectl)\nprintf %s \(shellQuoted(upstream)) | helix_kubectl apply -f -"))
     try #require(installed.status == 0, "\(installed.all)")
     try converge([ClusterObject(api: api.api, manifest: deployment.manifest)], on: api)
   }

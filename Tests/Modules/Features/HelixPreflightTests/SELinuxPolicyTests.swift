@@ -23,7 +23,7 @@ struct SELinuxPolicyTests {
     try host.write("# SELINUX=enforcing\nSELINUX=\(atBoot)\n", to: "etc/selinux/config")
     try host.write(system, to: "etc/os-release")
     for file in files { try host.root.program("", file) }
-    return try runScript("\(ScriptLibrary.selinuxState)\nhelix_selinux_state")
+    return try runScript(renderScript("\(ScriptLibrary.selinuxState)\nhelix_selinux_state"))
   }
 
   private func runScript(_ script: String) throws -> String {

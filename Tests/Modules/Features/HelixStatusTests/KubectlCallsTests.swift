@@ -73,7 +73,8 @@ struct KubectlCallsTests {
       esac
       """, "bin/curl")
     let script = ObservationScript(
-      requests.filter { ($0.batchScript ?? $0.command).contains("kubectl ") }, nonce: "nonce")
+      requests.filter { renderScript($0.batchScript ?? $0.program).contains("kubectl ") },
+      nonce: "nonce")
     let text = String(
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
     let relocated = ["/etc/rancher", "/usr/local/bin", "/var/lib"].reduce(text) {

@@ -36,7 +36,7 @@ struct RealStatusTests {
     let answers = try api.server.ask(
       [NodeList.fact.request, marks.request].map { request in
         Fact(
-          request.id.rawValue, command: request.command, batchScript: request.batchScript,
+          request.id.rawValue, command: request.program, batchScript: request.batchScript,
           parse: { $0 }, summary: \.output)
       })
     #expect(api.server.calls.count == before + 1)

@@ -245,14 +245,14 @@ extension StatusFactsTests {
   func listErrors(answer: String, expected: String) throws {
     try stubK3s(answer)
     let output = Fact(
-      "output", command: ClusterAPIFacts.fact.request.command, parse: { $0 }, summary: \.output)
+      "output", command: ClusterAPIFacts.fact.request.program, parse: { $0 }, summary: \.output)
     #expect(FactLines(try readFact(output).output).all("unlisted").joined() == expected)
   }
 
   @Test("reports the failing checks of an unready API, and stops querying it", arguments: shells)
   func reportsUnreadyAPI(shell: String) throws {
     let fact = Fact(
-      "state", command: K3sHostState.requestWithoutUpgradingNodes.command,
+      "state", command: K3sHostState.requestWithoutUpgradingNodes.program,
       parse: K3sHostState.fact.parse, summary: K3sHostState.fact.summary)
     try stubK3s(
       """

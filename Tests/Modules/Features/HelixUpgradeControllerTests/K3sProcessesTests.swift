@@ -29,7 +29,8 @@ struct K3sProcessesTests {
     let fact = K3sProcesses.fact
     let moved = Fact<K3sProcesses>(
       "moved",
-      command: fact.request.command.replacingOccurrences(of: "/proc", with: procDirectory.path),
+      command: Script(
+        fact.request.command.replacingOccurrences(of: "/proc", with: procDirectory.path)),
       parse: fact.parse, summary: fact.summary)
     defer { try? FileManager.default.removeItem(at: procDirectory) }
     return try ShellHost().ask(moved)

@@ -89,9 +89,15 @@ struct ScriptFiles {
     case .text(let text): lines[index] == text ? Match(end: index + 1, summary: []) : nil
     case .input(let name): assignment(to: "\(name)=", at: index)
     case .arguments: assignment(to: "set --", at: index)
-    case .library(let name): match(name, at: index).map { Match(end: $0.end, summary: []) }
-    case .libraryOfCaller: longestMatch(at: index)
+    case .library(let name):
+      match(name, at: index).map { Match(end: $0.end, summary: []) } ?? repeatedLibrary(at: index)
+    case .libraryOfCaller: repeatedLibrary(at: index) ?? longestMatch(at: index)
     }
+  }
+
+  /// Matches the empty line that remains of a library after its first use.
+  private func repeatedLibrary(at index: Int) -> Match? {
+    lines[index].isEmpty ? Match(end: index + 1, summary: []) : nil
   }
 
   /// Matches a line with a quoted value, which may continue on the following lines.

@@ -28,11 +28,11 @@ extension FactRequest {
 
   /// A standalone script that runs this fact request and prints its output.
   var script: String {
-    guard let batchScript else { return (setup + [command]).joined(separator: "\n") }
+    guard let batchScript else { return renderScript(Script(lines: [setup ?? "", program])) }
     return """
       helix_begin() { :; }
       helix_end() { :; }
-      printf '0\\t%s\\n' \(shellQuoted(command)) | (eval \(shellQuoted(batchScript)))
+      printf '0\\t%s\\n' \(shellQuoted(command)) | (eval \(shellQuoted(renderScript(batchScript))))
       """
   }
 }

@@ -1,3 +1,4 @@
+. etcd-api.sh
 . token.sh
 
 # `helix_snapshot_key` reads a token and prints the storage key of the bootstrap data that it encrypts, in etcd and
@@ -8,7 +9,7 @@ helix_snapshot_key() {
   printf '%s' "$helix_rest" | sha256sum | cut -c1-12
 }
 
-# `helix_token_in_etcd` prints the storage key of the cluster's current token. It requires etcd-api.sh.
+# `helix_token_in_etcd` prints the storage key of the cluster's current token.
 #
 # The key and the end of its range are /bootstrap/ and /bootstrap0.
 helix_token_in_etcd() {

@@ -1,4 +1,6 @@
-# Checks the other etcd members. It requires etcd-api.sh.
+# Checks the other etcd members.
+
+. etcd-api.sh
 
 # `helix_member_url ID FIELD` prints the first of a member's `peerURLs` or `clientURLs`, if it uses TLS.
 helix_member_url() {
@@ -11,7 +13,6 @@ helix_member_url() {
 #
 # The metric alone can show a stopped member as active, because etcd lowers it only when a transfer fails (etcd
 # server/etcdserver/api/rafthttp/peer_status.go). Other errors of curl, including its absence, are no evidence.
-# shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_peer_is_connected() (
   printf '%s\n' "$2" | grep -q "^etcd_network_active_peers{.*Remote=\"$(printf %x "$1")\".*} [1-9]" || exit 1
   url=$(helix_member_url "$1" peerURLs)

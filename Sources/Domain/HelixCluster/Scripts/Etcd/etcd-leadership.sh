@@ -1,5 +1,8 @@
+. etcd-members.sh
+. http.sh
+
 # `helix_transfer_leadership` transfers etcd's leadership to another voting member, if this server has it. A failed
-# transfer is only a warning. It requires etcd-members.sh.
+# transfer is only a warning.
 # shellcheck disable=SC2154  # helix_members sets members and own.
 helix_transfer_leadership() (
   # Remains if the server is still the leader; `EtcdLeadership.electionWait` reads it.

@@ -1,3 +1,5 @@
+. etcd-api.sh
+
 # `helix_etcd_peers` prints `peer MEMBER` for each voting member that the local etcd knows while it is unhealthy.
 # It must run after `helix_etcd` of etcd-status.sh, whose report it reads.
 #
@@ -6,7 +8,6 @@
 #
 # `helix_request` cannot send this request: it needs the peer certificate, and HTTP/1.1, because that port offers
 # HTTP/2 and then fails with it. Hosts without curl try the JSON API.
-# shellcheck disable=SC2154  # etcd-api.sh sets helix_data.
 helix_peer_members() {
   helix_tls=$helix_data/server/tls/etcd
   curl -fgsS --http1.1 --noproxy '*' -m 2 --cacert "$helix_tls/peer-ca.crt" \

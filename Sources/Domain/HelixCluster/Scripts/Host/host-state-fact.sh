@@ -9,7 +9,7 @@ helix_lists_upgrades=${helix_lists_upgrades?}
 . ca-hash.sh
 . token-key.sh
 . service-files.sh
-. crash-loop.sh
+. crash-cause.sh
 
 helix_lib=/var/lib/helix-infra helix_start='' helix_serves='' helix_boot=''
 while read -r helix_line helix_boot _ && [ "$helix_line" != btime ]; do :; done </proc/stat

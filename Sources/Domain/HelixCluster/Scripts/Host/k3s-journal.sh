@@ -1,11 +1,11 @@
-# Shell functions that print the evidence for `JoinDiagnosis`. They require host-settings.sh.
+# Shell functions that print the evidence for `JoinDiagnosis`.
 
 # The start of the line that reports a crash loop.
 helix_loop_marker=${helix_loop_marker?}
 # The start of a line that the runner shows at once, with the cause and the fix of its known error.
 helix_note_prefix=${helix_note_prefix?}
 
-. crash-loop.sh
+. crash-cause.sh
 
 # `helix_k3s_journal` prints the last log lines of the current invocation of k3s, newest last.
 #

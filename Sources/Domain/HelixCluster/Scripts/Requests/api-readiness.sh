@@ -2,7 +2,7 @@
 . upgrade-jobs.sh
 
 # `helix_api_readiness LISTS-UPGRADES` succeeds if the local API is ready, and otherwise prints `api-not-ready` and
-# `api-failing CHECK`. With `true`, it also prints the output of `helix_upgrades`. It requires data-dir.sh.
+# `api-failing CHECK`. With `true`, it also prints the output of `helix_upgrades`.
 #
 # The first request only recognizes the usual state: a ready API without upgrade jobs. After any other result, kubectl
 # decides.

@@ -1,5 +1,6 @@
-# `helix_with_environment PROGRAM ARGUMENT…` runs a program with the environment of the k3s server's unit. It requires
-# host-settings.sh.
+. host-settings.sh
+
+# `helix_with_environment PROGRAM ARGUMENT…` runs a program with the environment of the k3s server's unit.
 #
 # S3 credentials among the unit's flags become variables, so that they stay out of argv. The variables with which the
 # server finds its cluster are omitted, because they would redirect or prevent a snapshot or a reset. `k3s.environment`
@@ -8,7 +9,6 @@
 helix_with_environment() (
   helix_program=$(command -v "$1") || { echo "$1: not found" >&2; exit 127; }
   shift
-  # shellcheck disable=SC2154  # k3s-units.sh sets helix_key_names.
   while IFS= read -r helix_variable; do
     [ -z "$helix_variable" ] || command export "$(printf '%b' "$helix_variable")" || :
   done <<END

@@ -1,8 +1,9 @@
-# Reads the units and settings of k3s once for all facts of a host; see `FactRequest.setup`. It requires
-# host-settings.sh.
+# Reads the units and settings of k3s once for all facts of a host; see `FactRequest.setup`.
 #
 # The variables contain credentials, and must never be exported.
 # shellcheck disable=SC2034,SC2086,SC2154  # The libraries read and set these variables. The names contain no blanks.
+
+. host-settings.sh
 
 helix_show_units -p Id -p ExecStart -p ActiveState -p UnitFileState -p Environment -p EnvironmentFiles -p DropInPaths \
   -p MainPID -p InvocationID -p NRestarts

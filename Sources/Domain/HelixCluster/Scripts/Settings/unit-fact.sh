@@ -11,6 +11,7 @@ helix_generated_mark=${helix_generated_mark?}
 # The commands that are links to k3s.
 set -- "$@"
 
+. checksums.sh
 . k3s-units.sh
 . raw-text.sh
 

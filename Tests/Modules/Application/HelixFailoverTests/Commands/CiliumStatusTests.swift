@@ -75,7 +75,8 @@ struct CiliumStatusTests {
     // A drill's isolation also stops k3s's helm controller from upgrading the chart.
     let isolation = try #require(DrillIsolation.routeThroughNetfilter.script)
     try project.shell(
-      isolation.replacing("\(ScriptLibrary.kubectl)", with: #"helix_kubectl() { kubectl "$@"; }"#))
+      isolation.replacing(
+        renderScript("\(ScriptLibrary.kubectl)"), with: #"helix_kubectl() { kubectl "$@"; }"#))
     #expect(try project.shell(read).hasSuffix("unmanaged=true"))
   }
 }

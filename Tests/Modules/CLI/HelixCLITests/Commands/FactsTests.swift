@@ -10,8 +10,8 @@ import Testing
 struct FactsTests {
   @Test("requires sha256sum for k3s facts but not for general host facts")
   func checksums() {
-    #expect(HostFacts.requests.allSatisfy { !$0.comparesFiles })
-    #expect(InstalledUnit.fact(.agent).request.comparesFiles)
+    #expect(HostFacts.requests.allSatisfy { !$0.command.contains("has no sha256sum") })
+    #expect(InstalledUnit.fact(.agent).request.command.contains("has no sha256sum"))
   }
 
   /// The raw facts of a k3s server.

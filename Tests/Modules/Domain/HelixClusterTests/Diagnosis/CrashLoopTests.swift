@@ -210,14 +210,15 @@ struct CrashLoopTests {
     let patterns = [known, known.filter(\.isFatal)].map {
       shellQuoted($0.map(\.pattern).joined(separator: "\n"))
     }
-    let script = """
+    let script = renderScript(
+      """
       \(ScriptLibrary.hostSettings)
       \(ScriptLibrary.k3sJournal)
       helix_reset_diagnosis
       n=0
       while [ $n -lt 12 ] && helix_keep_waiting \(patterns.joined(separator: " ")) 0; do n=$((n + 1)); done
       echo $n
-      """
+      """)
     #expect(
       redacted(try host.apply([.run(script: script)]).output)
         == "\(Command.notePrefix)log: k3s is in a crash loop: \(line)\n\(checks)\n")

@@ -30,7 +30,8 @@ struct DirectRequestTests {
     "HTTP clients ignore proxies set in the environment or their config files", arguments: clients)
   func httpClientsBypassProxy(client: String) throws {
     let host = try ShellHost()
-    let script = """
+    let script = renderScript(
+      """
       mkdir "$ROOT/only"
       ln -s /usr/bin/\(client) "$ROOT/only/\(client == "curl" ? "curl" : "wget")"
       ln -s "$(command -v timeout)" "$ROOT/only/timeout"
@@ -44,7 +45,7 @@ struct DirectRequestTests {
         PATH=$ROOT/only
         helix_request 20 "http://127.0.0.1:$port/health"
       }
-      """
+      """)
     let result = try host.run(.run(script: script))
     #expect(result.output == "direct", "\(result.all)")
   }

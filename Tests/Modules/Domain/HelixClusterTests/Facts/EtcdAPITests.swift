@@ -235,7 +235,7 @@ struct EtcdAPITests {
     arguments: Variant.allCases)
   func tokenKey(_ variant: Variant) throws {
     let result = try Server(variant).run(
-      "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd")
+      renderScript("\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd"))
     #expect(result.output == "0123456789ab", "\(result.all)")
   }
 
@@ -256,11 +256,12 @@ struct EtcdAPITests {
     try host.program("wget", #"case " $* " in *" --no-proxy "*) echo direct ;; *) exit 4 ;; esac"#)
     let result = try host.apply([
       .run(
-        script: """
+        script: renderScript(
+          """
           command() { [ "$2" = wget ]; }
           \(ScriptLibrary.http)
           helix_http 127.0.0.1 2381 /health
-          """)
+          """))
     ])
     #expect(result.output == "direct\n", "\(result.all)")
   }

@@ -122,33 +122,34 @@ struct RealEtcdTests {
       "(\(withTestPorts(EtcdAPI.removalScript(ofMember: name)))\n) 2>&1"
     }.joined(separator: "\n")
     let result = try runWithThreeMembers(
-      """
-      \(withTestPorts(ScriptLibrary.etcdAPI.description))
-      \(ScriptLibrary.tokenKey)
-      list() { helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' | grep -c '"name":'; }
-      key=$(printf '/bootstrap/%s' "$(echo secret | helix_snapshot_key)" | base64 -w0)
-      helix_etcd_api kv/put "{\\"key\\":\\"$key\\",\\"value\\":\\"eA==\\"}" >/dev/null
-      [ "$(helix_token_in_etcd)" = "$(echo secret | helix_snapshot_key)" ] && echo key
-      helix_etcd_api maintenance/defragment '{}' 60 >/dev/null && echo defragmented
-      for missing in curl 'curl wget'; do (
-        command() { case " $missing " in *" $2 "*) return 1 ;; esac; }
-        list
-      ); done
-      \(removals)
-      list
-      case $clients in "1 $4") kill -9 "${pids##* }" ;; *) kill -9 "${pids%% *}" ;; esac
-      until_so hears 1
-      until_so healthy
-      {
+      renderScript(
+        """
+        \(withTestPorts(ScriptLibrary.etcdAPI.description))
+        \(ScriptLibrary.tokenKey)
+        list() { helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' | grep -c '"name":'; }
+        key=$(printf '/bootstrap/%s' "$(echo secret | helix_snapshot_key)" | base64 -w0)
+        helix_etcd_api kv/put "{\\"key\\":\\"$key\\",\\"value\\":\\"eA==\\"}" >/dev/null
+        [ "$(helix_token_in_etcd)" = "$(echo secret | helix_snapshot_key)" ] && echo key
+        helix_etcd_api maintenance/defragment '{}' 60 >/dev/null && echo defragmented
+        for missing in curl 'curl wget'; do (
+          command() { case " $missing " in *" $2 "*) return 1 ;; esac; }
+          list
+        ); done
         \(removals)
-      } >/dev/null
-      list
-      own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
-      helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"CORRUPT\\"}" >/dev/null
-      mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
-      (\(withTestPorts(ScriptLibrary.etcdStatus.description))
-      helix_etcd) | grep -x -e corrupt -e 'etcd .*'
-      """)
+        list
+        case $clients in "1 $4") kill -9 "${pids##* }" ;; *) kill -9 "${pids%% *}" ;; esac
+        until_so hears 1
+        until_so healthy
+        {
+          \(removals)
+        } >/dev/null
+        list
+        own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
+        helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"CORRUPT\\"}" >/dev/null
+        mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
+        (\(withTestPorts(ScriptLibrary.etcdStatus.description))
+        helix_etcd) | grep -x -e corrupt -e 'etcd .*'
+        """))
     let refused = String(
       repeating: "the etcd member is still active: k3s is running on its host\n", count: 3)
     #expect(

@@ -17,11 +17,12 @@ struct ServerFactsTests {
     try host.write("key", to: "server/tls/client-admin.key")
     try host.program(
       "k3s", "case $* in *jobs*) echo 'job m2 ' ;; *) echo '[-]etcd failed'; exit 1 ;; esac")
-    let script = """
+    let script = renderScript(
+      """
       helix_data=$ROOT
       \(ScriptLibrary.apiReadiness)
       helix_api_readiness true
-      """
+      """)
     let list = #"{"kind":"JobList","apiVersion":"batch/v1","metadata":{},"items":"#
     try host.program("curl", "echo 'ok\(list)[]}'")
     #expect(try host.run(script: script, in: shell).output == "")
@@ -59,7 +60,8 @@ struct ServerFactsTests {
 
   @Test("a kubeconfig's server is the local server", arguments: shells)
   func localServer(shell: String) throws {
-    let script = "\(ScriptLibrary.localServer)\nhelix_find_server; echo \"$helix_url\""
+    let script = renderScript(
+      "\(ScriptLibrary.localServer)\nhelix_find_server; echo \"$helix_url\"")
     #expect(try host.apply(script, in: shell).output == "https://127.0.0.1:6443\n")
     try host.write(
       "- cluster:\n    server: https://[::1]:7443\n  name: a\n", to: "etc/rancher/k3s/k3s.yaml")

@@ -57,7 +57,7 @@ struct UnitCacheTests {
   @Test("facts do not query systemd again for the data directory or unit roles")
   func noRepeatedQueries() throws {
     let host = try K3sInstallation(command: "server --data-dir /srv/k3s").makeHost()
-    let setup = K3sHostState.fact.request.setup.joined(separator: "\n")
+    let setup = renderScript(unitCache)
     let commands = [K3sHostState.fact.request, CertificateExpiries.sampleFact.request].map(
       \.command)
     let script = "\(setup)\nrm \"$ROOT/calls\"\n\(commands.joined(separator: "\n"))"

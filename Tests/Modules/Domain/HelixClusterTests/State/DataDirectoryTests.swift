@@ -114,7 +114,8 @@ struct DataDirectoryTests {
     let host = try ShellHost()
     try host.program("systemctl", "true")
     try host.program("k3s", "true")
-    let list = Instruction.run(script: "\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 9 ls")
+    let list = Instruction.run(
+      script: renderScript("\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 9 ls"))
     _ = try host.apply([list])
     #expect(try host.calls.last == "etcd-snapshot ls")
     try host.write("data-dir: /srv/k3s\n", to: Self.config)

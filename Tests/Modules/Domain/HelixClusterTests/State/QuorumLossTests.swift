@@ -31,7 +31,8 @@ struct QuorumLossTests {
     let status = ScriptLibrary.etcdStatus.description.replacing("2381", with: "$3")
     let result = try ShellHost().run(
       .run(
-        script: """
+        script: renderScript(
+          """
           mkdir -p \(K3sDataDirectory.standard.etcdMember) \(K3sDataDirectory.standard.server)/tls/etcd && cd \(K3sDataDirectory.standard.server)/tls/etcd || exit
           own=peer-server-client new='-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
           openssl req -x509 $new -keyout ca.key -out peer-ca.crt -subj /CN=ca 2>/dev/null
@@ -72,7 +73,7 @@ struct QuorumLossTests {
           await "$3/metrics" '^etcd_server_has_leader 0'
           helix_etcd "$@" >/dev/null
           for _ in $(seq 600); do helix_etcd_peers "$@" | grep . && break; sleep 0.1; done
-          """))
+          """)))
     #expect(result.output.hasPrefix("whole\n"), "\(result.all)")
     #expect(EtcdStatus(result.output)?.peers == ["a-0123abcd", "b-0123abcd"], "\(result.all)")
   }
@@ -95,7 +96,7 @@ struct QuorumLossTests {
       """)
     let result = try host.run(
       .run(
-        script: "\(ScriptLibrary.etcdStatus)\n\(ScriptLibrary.etcdPeers)\n"
+        script: renderScript("\(ScriptLibrary.etcdStatus)\n\(ScriptLibrary.etcdPeers)\n")
           + "helix_etcd >/dev/null\nhelix_etcd_peers"))
     #expect(result.output == "peer a-0123abcd\n", "\(result.all)")
   }

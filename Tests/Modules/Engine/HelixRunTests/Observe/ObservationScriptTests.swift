@@ -19,7 +19,7 @@ struct ObservationScriptTests {
     _ commands: [String], in shell: String, limit: Int = 1024 * 1024, noise: String = ""
   ) async throws -> [FactAnswer?] {
     let requests = commands.enumerated().map { number, command in
-      FactRequest(id: FactID("fact-\(number)"), command: command)
+      FactRequest(id: FactID("fact-\(number)"), command: Script(command))
     }
     let script = ObservationScript(requests, nonce: "n0nce", limit: limit)
     let output = try await LocalHost.shell.run(
@@ -47,11 +47,12 @@ struct ObservationScriptTests {
 
   @Test("sends a shared setup library only once", arguments: shells)
   func sharedLibrary(shell: String) async throws {
-    let inner = "inner() { echo shared-text; }"
-    let outer = "\(inner)\nouter() { inner; }"
-    let requests = ["\(inner)\ninner", "\(outer)\nouter"].enumerated().map {
-      FactRequest(id: FactID("fact-\($0)"), command: $1, setup: [inner, outer])
-    }
+    let inner = ScriptLibrary("inner() { echo shared-text; }")
+    let outer = ScriptLibrary("\(inner)\nouter() { inner; }")
+    let requests = [
+      FactRequest(id: "a", command: "\(inner)\ninner", setup: "\(outer)"),
+      FactRequest(id: "b", command: "\(outer)\nouter", setup: "\(outer)"),
+    ]
     let script = ObservationScript(requests, nonce: "n0nce")
     let text = script.text(key: key, now: 0)
     #expect(String(decoding: text.reveal(), as: UTF8.self).ranges(of: "shared-text").count == 1)
@@ -62,22 +63,22 @@ struct ObservationScriptTests {
       ])
   }
 
-  @Test("setups with a common start run it once, also for batches", arguments: shells)
-  func nestedSetup(shell: String) async throws {
-    let first = "token=$(cat /proc/sys/kernel/random/uuid)"
-    let show = #"echo "$token$more""#
+  @Test("a common setup runs once, also for batches", arguments: shells)
+  func commonSetup(shell: String) async throws {
+    let first: Script = "token=$(cat /proc/sys/kernel/random/uuid)"
+    let show = #"echo "$token""#
     let batch = "while read -r n _; do helix_begin $n; \(show); helix_end $n 0; done"
     let requests = [
-      FactRequest(id: "a", command: show, setup: [first]),
-      FactRequest(id: "b", command: show, setup: [first, "more=+"]),
-      FactRequest(id: "c", command: "", batchScript: batch, setup: [first]),
+      FactRequest(id: "a", command: Script(show), setup: first),
+      FactRequest(id: "b", command: Script(show), setup: first),
+      FactRequest(id: "c", command: "", batchScript: Script(batch), setup: first),
     ]
     let script = ObservationScript(requests, nonce: "n0nce")
     let output = try await LocalHost.shell.run(
       Command("\(shell) -s", input: .secret(script.text(key: key, now: 0))))
     let answers = try script.answers(in: output.output, key: SecretValue("key"))
     let token = try #require(answers["a"]?.output.split(separator: "\n").first)
-    #expect(answers["b"]?.output == "\(token)+\n")
+    #expect(answers["b"]?.output == "\(token)\n")
     #expect(answers["c"]?.output == "\(token)\n")
   }
 
@@ -92,27 +93,33 @@ struct ObservationScriptTests {
     #expect(answers[2]?.output == "<>\n")
   }
 
-  @Test("sends repeated lines once, and restores every script exactly", arguments: shells)
-  func repeatedLines(shell: String) async throws {
+  @Test("sends a library once, and restores every script exactly", arguments: shells)
+  func repeatedLibraries(shell: String) async throws {
     let padding = String(repeating: " it's $HOME \\ \"*\"", count: 6) + "\r\n\n"
-    let (inner, outer) = ("inner\(padding)", "outer\(padding)")
-    let texts: [String] = [
-      "a\n\(inner)\(outer)b", inner, "", "\(outer)\(inner)\(inner)c", "\u{e9}\(padding)",
-      "e\u{301}\(padding)",
+    func printing(_ text: String) -> Script { Script("printf %s \(shellQuoted(text + padding))") }
+    let inner = ScriptLibrary(printing("inner"))
+    let outer = ScriptLibrary("\(inner)\n\(printing("outer"))")
+    let cases: [(script: Script, words: [String])] = [
+      ("\(inner)\n\(outer)", ["inner", "outer"]), ("\(inner)", ["inner"]), ("", []),
+      ("\(outer)\n\(inner)", ["inner", "outer"]), (printing("\u{e9}"), ["\u{e9}"]),
+      (printing("e\u{301}"), ["e\u{301}"]),
     ]
-    let shared = SharedLines(texts)
-    let lines: [String] = shared.assignments + shared.words.map { "printf '%s|' \($0)" }
-    let script = lines.joined(separator: "\n")
-    #expect(script.ranges(of: "inner").count == 1)
-    #expect(script.ranges(of: "outer").count == 1)
-    let output = try await LocalHost.shell.run(Command("\(shell) -s", input: .text(script)))
-    #expect(Array(output.output.utf8) == Array(texts.map { "\($0)|" }.joined().utf8))
+    let requests = cases.enumerated().map { FactRequest(id: FactID("\($0)"), command: $1.script) }
+    let script = ObservationScript(requests, nonce: "n0nce")
+    let text = script.text(key: key, now: 0)
+    let sent = String(decoding: text.reveal(), as: UTF8.self)
+    #expect(sent.ranges(of: "inner it").count == 1 && sent.ranges(of: "outer it").count == 1)
+    let output = try await LocalHost.shell.run(Command("\(shell) -s", input: .secret(text)))
+    let answers = try script.answers(in: output.output, key: key)
+    #expect(
+      requests.map { ExactText(answers[$0.id]?.output ?? "?") }
+        == cases.map { ExactText($0.words.map { $0 + padding }.joined()) })
   }
 
   @Test("a timeout names the fact that took longest, not the interrupted one")
   func slowestFact() {
     let script = ObservationScript(
-      ["a", "b", "c"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")
+      ["a", "b", "c"].map { FactRequest(id: FactID($0), command: Script($0)) }, nonce: "n0nce")
     let errors = "noise\nhelix-fact 0 500.00\nhelix-fact 1 501.50\nhelix-fact 2 550.00\n"
     #expect(
       script.timeoutError(after: .seconds(60), errors: errors)?.summary
@@ -220,7 +227,7 @@ struct ObservationScriptTests {
   @Test("rejects truncated output from the fact-gathering script", arguments: [0.2, 0.6, 0.99])
   func truncatedOutput(share: Double) throws {
     let script = ObservationScript(
-      ["a", "b"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")
+      ["a", "b"].map { FactRequest(id: FactID($0), command: Script($0)) }, nonce: "n0nce")
     let whole = "\nn0nce begin 0\nA\nn0nce end 0 0\n\nn0nce begin 1\nB\nn0nce end 1 0\n"
     #expect(try script.answers(in: whole, key: SecretValue("key")).count == 2)
     let part = String(whole.prefix(Int(Double(whole.count) * share)))

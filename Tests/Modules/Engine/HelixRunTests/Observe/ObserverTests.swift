@@ -49,7 +49,9 @@ struct ObserverTests {
     let observer = Observer(
       shells: HostShells(hosts: [host("web-1")], remote: ScriptedProvider([shell])),
       key: SecretValue("secret-key"), events: log)
-    let requests = commands.enumerated().map { FactRequest(id: FactID("\($0)"), command: $1) }
+    let requests = commands.enumerated().map {
+      FactRequest(id: FactID("\($0)"), command: Script($1))
+    }
     return try await observer.observe(["web-1": requests])
   }
 
@@ -95,7 +97,8 @@ struct ObserverTests {
       shells: HostShells(hosts: [host("web-1")], remote: ScriptedProvider([shell])),
       key: SecretValue("secret-key"), clock: ManualClock(), events: log)
     let request = FactRequest(
-      id: FactID("one"), command: takesFingerprint ? "helix_fingerprint </dev/null" : "echo 1"
+      id: FactID("one"),
+      command: Script(takesFingerprint ? "helix_fingerprint </dev/null" : "echo 1")
     ).optional(as: .user("app"))
     let observation = try await observer.observe(["web-1": [request]])
     #expect(observation.answer(request.id, on: "web-1")?.status == 0)
@@ -125,7 +128,7 @@ struct ObserverTests {
       shells: HostShells(hosts: [host("web-1")], remote: ScriptedProvider([SpyShell("web-1")])),
       key: SecretValue("secret-key"), timeout: .seconds(10), clock: ManualClock(), events: log)
     let requests = ["a", "b"].map {
-      FactRequest(id: FactID($0), command: $0, batchScript: "exec sleep 600")
+      FactRequest(id: FactID($0), command: Script($0), batchScript: "exec sleep 600")
     }
     let error = try await observer.observe(["web-1": requests]).unreachableReason(of: "web-1")
     #expect(error?.summary == "timed out after 10 s reading the fact a and 1 more of its type")

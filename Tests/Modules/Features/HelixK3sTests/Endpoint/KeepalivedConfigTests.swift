@@ -59,7 +59,7 @@ struct KeepalivedConfigTests {
     #expect(lines["ownership"] == (config.hasPrefix("# Mine") ? "unmanaged" : "edited"))
     #expect(lines.all("config").isEmpty)
     #expect(try undeclaredAddress() == nil)
-    try host.output(of: "\(ScriptLibrary.keepalived)\nhelix_remove_keepalived")
+    try host.output(of: renderScript("\(ScriptLibrary.keepalived)\nhelix_remove_keepalived"))
     #expect(host.root.text(of: "etc/keepalived/keepalived.conf") == config)
     #expect(try !host.calls.contains { $0.contains("disable") })
   }

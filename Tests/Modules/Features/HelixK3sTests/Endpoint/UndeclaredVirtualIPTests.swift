@@ -128,7 +128,8 @@ struct UndeclaredVirtualIPTests {
           address: isOurs ? Self.address : nil, isEnabled: isOurs, isEndpoint: isOurs ? true : nil,
           balancerURL: "https://\(Self.address):6443"))
     #expect(
-      try host.apply("\(ScriptLibrary.keepalived)\nhelix_remove_keepalived").status == 0)
+      try host.apply(renderScript("\(ScriptLibrary.keepalived)\nhelix_remove_keepalived")).status
+        == 0)
     #expect(try host.calls.contains("disable --quiet --now keepalived") == isOurs)
     #expect(host.root.text(of: "etc/keepalived/keepalived.conf").isEmpty == isOurs)
   }

@@ -120,7 +120,9 @@ struct AdoptionPlanTests {
     }
     let sums = Instruction.run(
       script:
-        "\(ScriptLibrary.serviceFiles)\nhelix_service_sums /\(path); echo $helix_sums; stat -L -c %y /\(path)"
+        renderScript(
+          "\(ScriptLibrary.serviceFiles)\nhelix_service_sums /\(path); echo $helix_sums; stat -L -c %y /\(path)"
+        )
     )
     let (first, before) = (try plan(), try host.run(sums).output)
     #expect(first.changedAddresses == ["worker-1/k3s-unit"])
@@ -289,7 +291,7 @@ struct AdoptionPlanTests {
     ).makeHost()
     try host.program("k3s", #"echo "$AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY $*""#)
     let result = try host.apply([
-      .run(script: "\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 60 save")
+      .run(script: renderScript("\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 60 save"))
     ])
     #expect(
       result.output == "id flag etcd-snapshot save --etcd-s3 --etcd-s3-bucket=b\n", "\(result.all)")

@@ -40,7 +40,8 @@ struct K3sEnvironmentTests {
     let host = try ShellHost()
     try host.write(
       try #require(try scenario.writtenContent(Self.path, on: "worker-1")), to: Self.path)
-    let script = "\(ScriptLibrary.k3sEnvironment)\nhelix_with_environment printenv \(name)"
+    let script = renderScript(
+      "\(ScriptLibrary.k3sEnvironment)\nhelix_with_environment printenv \(name)")
     return String(try host.run(.run(script: script)).output.unicodeScalars.dropLast())
   }
 

@@ -23,7 +23,7 @@ struct UnusedServerTests {
   func evidence(files: [String: String], isUnused: Bool) throws {
     let host = try ShellHost()
     for (path, text) in files { try host.write(text, to: "var/lib/rancher/k3s/server/db/\(path)") }
-    let script = renderScript(.unusedDatastoreFact, ["database": "/var/lib/rancher/k3s/server/db"])
+    let script = renderScript(.unusedDatastoreFact(database: "/var/lib/rancher/k3s/server/db"))
     #expect(try host.run(script: script).output == (isUnused ? "unused\n" : ""))
   }
 
@@ -31,7 +31,7 @@ struct UnusedServerTests {
   func linkedDirectory() throws {
     let host = try ShellHost()
     try host.write("authRoles /registry/pods/a/b", to: "ssd/member/snap/db")
-    let script = renderScript(.unusedDatastoreFact, ["database": "db"])
+    let script = renderScript(.unusedDatastoreFact(database: "db"))
     #expect(try host.run(script: "mkdir db; ln -s ../ssd db/etcd\n\(script)").output == "")
   }
 

@@ -102,7 +102,7 @@ struct UninstallTests {
   func dockerPods(usesDocker: Bool) throws {
     try install(.released)
     if usesDocker { try host.root.folder("var/lib/rancher/k3s/agent/cri-dockerd") }
-    let killed = try killedContainers(by: "\(ScriptLibrary.killK3s)\nhelix_kill_k3s")
+    let killed = try killedContainers(by: renderScript("\(ScriptLibrary.killK3s)\nhelix_kill_k3s"))
     #expect(killed == (usesDocker ? "pod\n" : ""))
   }
 

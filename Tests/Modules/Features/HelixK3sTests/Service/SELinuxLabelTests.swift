@@ -28,7 +28,8 @@ struct SELinuxLabelTests {
         "echo new | sh -c \(shellQuoted(HostScripts.write)) helix \(path) 0644 0 0 4 nonce '' '' ''"
       case .install:
         "echo new >\(path).part; sh -c \(shellQuoted(HostScripts.install)) helix \(path) 0644 ''"
-      case .rewrite: "set -e\n\(ScriptLibrary.rewriteFile)\nhelix_rewrite \(path) sed s/old/new/"
+      case .rewrite:
+        renderScript("set -e\n\(ScriptLibrary.rewriteFile)\nhelix_rewrite \(path) sed s/old/new/")
       }
     }
   }
@@ -72,10 +73,11 @@ struct SELinuxLabelTests {
   @Test("a symbolic link gets the policy's default link label")
   func link() throws {
     let selinux = try FakeSELinux()
-    let script = """
+    let script = renderScript(
+      """
       \(ScriptLibrary.selinuxLabel)
       ln -s UTC "$ROOT/new" && helix_keep_label "$ROOT/new" "$ROOT/localtime"
-      """
+      """)
     #expect(try host.run(.run(script: selinux.enabled(in: script))).status == 0)
     #expect(try selinux.label(of: host.path("new")) == "system_u:object_r:locale_t:s0")
   }
