@@ -27,6 +27,12 @@ file !~ /[.](sh|awk)$/ || /^$/ || /^ *#( |$)/ { next }
   next
 }
 
+/^[A-Za-z0-9_]+=[$][(]cat [a-z0-9-]+[.]awk[)]$/ {
+  program = swift_name(substr($2, 1, length($2) - 1))
+  add("Script(variable: \"" substr($0, 1, index($0, "=") - 1) "\", renderScript(." program "))")
+  next
+}
+
 $0 == "set -- \"$@\"" { add("Script(arguments: " parameter("arguments", "[String] = []") ")"); next }
 
 $1 == "." && $2 ~ /^[A-Za-z0-9_.-]+[.]sh$/ { include($2); next }

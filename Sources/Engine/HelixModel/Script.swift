@@ -7,14 +7,15 @@
 /// | line in the file | becomes |
 /// |---|---|
 /// | `node_name=${node_name?}` | the parameter `nodeName`, quoted; a prefix `helix_` is not part of the label |
+/// | `name=$(cat program.awk)` | `name=` and that awk program, quoted |
 /// | `set -- "$@"` | the parameter `arguments`, quoted |
 /// | `. library.sh` | that library |
 /// | `. library.sh # from the caller` | the parameter `library` |
 /// | `# comment`, also indented | nothing |
 ///
 /// Comments are removed, so editing a comment does not change saved plans or the files on hosts. Comments and empty
-/// lines are also removed inside a here-document or a quoted string, so pass such text as an input. An awk program is
-/// an input too: `awk "$program"`. Secrets are never inputs; they reach a script through stdin.
+/// lines are also removed inside a here-document or a quoted string, so pass such text as an input. Secrets are never
+/// inputs; they reach a script through stdin.
 ///
 /// Events and errors show a `run` instruction by its first comment, so run a file with `.run(titled:_:)`.
 package struct Script: Sendable, Hashable {

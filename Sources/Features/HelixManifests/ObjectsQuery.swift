@@ -27,6 +27,6 @@ enum ObjectsQuery {
     json.split(separator: "\n").map { $0.drop { $0 == " " } }.joined()
   }
 
-  static let script: Script = .queryObjects(comparison: renderScript(.compareObjectsAwk))
+  static let script: Script = .queryObjects
 
 }

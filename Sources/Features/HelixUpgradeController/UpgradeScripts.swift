@@ -50,7 +50,7 @@ struct UpgradeScripts: Sendable {
     .run(
       titled: "check the channel's k3s version",
       renderScript(
-        .checkChannel(versionSkew: renderScript(.versionSkewAwk), upgradePlan: planLibrary)))
+        .checkChannel(upgradePlan: planLibrary)))
   }
 
   /// Deletes a node's failed Job, and lets the controller upgrade the node.

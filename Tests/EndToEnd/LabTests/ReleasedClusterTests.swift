@@ -17,6 +17,50 @@ extension EndToEndTests {
   struct Version3ClusterTests {
     @Test("plans no restart, then changes a setting, upgrades, and restores a snapshot of 0.3")
     func lifecycle() throws {
+      let project = try newProject()
+      try ReleasedCluster(version: "0.3.0", binary: project.binary, project: project)
+        .expectLifecycle()
+    }
+
+    @Test("resumes an interrupted restart of 0.3, and rolls back one that fails")
+    func interruptedRestart() throws {
+      let project = try newProject()
+      try project.writeInventory(servers: 1, agents: 1)
+      try project.lab.install(project.hosts)
+      try project.apply()
+      let cluster = try project.clusterText()
+
+      try interruptRestart(of: project, cluster: cluster, maxPods: "123")
+      try project.apply()
+      try project.kubectl(
+        "wait node/worker-1 --timeout=5m --for=jsonpath='{.status.capacity.pods}'=123")
+      try project.expectEmptyPlan()
+
+      try interruptRestart(of: project, cluster: cluster, maxPods: "many")
+      let failed = try project.helix("apply", "--auto-approve")
+      #expect(failed.status == 1 && failed.all.contains("rolled back"), "\(failed.all)")
+      #expect(try agentOutput("cat /etc/rancher/k3s/config.yaml", project).contains("max-pods=123"))
+      try project.expectAllNodesReady()
+    }
+
+    /// Kills both an apply of 0.3 and its script on the agent, after that script has replaced config.yaml.
+    private func interruptRestart(of project: WorkingCopy, cluster: String, maxPods: String) throws {
+      project.binary = try #require(version3Binary)
+      defer { project.binary = helixInfra }
+      try project.set("kubelet-arg: [max-pods=\(maxPods)]", of: "agent", in: cluster)
+      try project.apply(killedAt: "worker-1/k3s-service#restart") {
+        try agentOutput("cat /etc/rancher/k3s/config.yaml", project).contains("max-pods=\(maxPods)")
+      }
+      let trial = try agentOutput(
+        "systemctl kill -s KILL 'helix-step-*'; cat /var/lib/helix-infra/k3s-trial", project)
+      try #require(trial.contains("config.yaml"), "the restart had finished: \(trial)")
+    }
+
+    private func agentOutput(_ command: String, _ project: WorkingCopy) throws -> String {
+      try project.lab.shell("worker-1", command).output
+    }
+
+    private func newProject() throws -> WorkingCopy {
       let project = try WorkingCopy(Lab.acquire(), ExampleOptions(agentToken: false))
       project.binary = try #require(version3Binary)
       // Version 0.3 installs the cluster's key only if a file is encrypted for it.
@@ -24,8 +68,7 @@ extension EndToEndTests {
         "apiVersion: v1\nkind: Secret\nmetadata: { name: db, namespace: apps }\nstringData: { a: b }\n",
         to: "manifests/db.yaml")
       try project.helix.require("secrets", "encrypt", "-i", "manifests/db.yaml")
-      try ReleasedCluster(version: "0.3.0", binary: project.binary, project: project)
-        .expectLifecycle()
+      return project
     }
   }
 

@@ -28,6 +28,12 @@ struct EmbedScriptsTests {
     #expect(try embed(file).output.contains(expected))
   }
 
+  @Test("an awk program becomes a reference")
+  func program() throws {
+    let output = try embed("a=$(cat crash-loop.awk)\n").output
+    #expect(output.contains(#"Script(variable: "a", renderScript(.crashLoopAwk))"#), "\(output)")
+  }
+
   @Test("removes comments and empty lines, and keeps any other line as it is")
   func text() throws {
     let kept = "  node=${node?}\necho \"${#node}\" # stays\n"

@@ -76,7 +76,7 @@ struct SiteHealth {
   private func script(_ subject: String, _ rows: [String] = []) -> String {
     renderScript(
       .siteHealth(
-        subject: subject, program: renderScript(.siteHealthAwk), arguments: rows,
+        subject: subject, arguments: rows,
         kubectl: api.kubectl))
   }
 

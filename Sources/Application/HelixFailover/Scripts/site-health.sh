@@ -5,8 +5,7 @@
 
 # `nodes`, `dns`, `workloads` or `baseline`.
 subject=${subject?}
-# The awk program that evaluates the rows.
-program=${program?}
+program=$(cat site-health.awk)
 # Further rows for the program.
 set -- "$@"
 

@@ -1,6 +1,3 @@
-package import HelixModel
-import HelixPlan
-
 /// A k3s service that keeps exiting, as detected by crash-loop.awk.
 package struct CrashLoop: Sendable, Hashable {
   /// The line prefix that scripts print to report a crash loop during an apply.
@@ -13,10 +10,4 @@ package struct CrashLoop: Sendable, Hashable {
   static let nodeAddressError = "failed to find interface with specified node ip"
 
   package var isCausedByNodeAddress: Bool { fatalLine.contains(Self.nodeAddressError) }
-}
-
-extension ScriptLibrary {
-  package static let crashLoop = ScriptLibrary(.crashLoop(loopProgram: renderScript(.crashLoopAwk)))
-  package static let crashCause = ScriptLibrary(
-    .crashCause(fatalProgram: renderScript(.fatalLineAwk)))
 }

@@ -4,10 +4,8 @@ import HelixSpec
 
 /// The shell libraries with constant inputs; each file documents its functions.
 extension ScriptLibrary {
-  package static let caHash = ScriptLibrary(.caHash(findRoot: renderScript(.rootCertificateAwk)))
   package static let k3sUnits = ScriptLibrary(
     .k3sUnits(
-      unitProgram: renderScript(.unitCommandAwk),
       keyNames: K3sFlags.aliases.merging(K3sFlags.variables) { $1 }.map { "\($0)=\($1)" }
         .sorted().joined(separator: " "),
       opaqueKeys: K3sFlags.names { $0.secrecy != .never }.joined(separator: " ")))
@@ -16,10 +14,7 @@ extension ScriptLibrary {
     .etcdStatus(unnamedMember: EtcdStatus.unnamedMember, metricPattern: EtcdMetrics.metricPattern))
   package static let hostSettings = ScriptLibrary(
     .hostSettings(
-      configProgram: renderScript(.configFileAwk), settingsProgram: renderScript(.hostSettingsAwk),
       selectedKeys: HostSettings.selectedKeys))
-  static let machineResources = ScriptLibrary(
-    .machineResources(resources: renderScript(.machineResourcesAwk)))
 }
 
 /// The `FactRequest.setup` of facts that read the k3s units or data directory.

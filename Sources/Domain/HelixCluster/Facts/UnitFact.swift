@@ -165,7 +165,7 @@ package struct PortInUse: Sendable, Hashable {
   private static func command(_ ports: [Int]) -> Script {
     let pairs = ports.map { "\(String($0, radix: 16, uppercase: true).zeroPadded(to: 4))=\($0)" }
     return .portsFact(
-      ports: pairs.joined(separator: " "), ownersProgram: renderScript(.portOwnersAwk))
+      ports: pairs.joined(separator: " "))
   }
 
   @Sendable

@@ -15,16 +15,11 @@ package struct ChangeVerification {
     self.watch = watch
   }
 
-  private static let workloadsLibrary = ScriptLibrary(
-    .workloads(
-      baselineProgram: renderScript(.workloadBaselineAwk),
-      comparisonProgram: renderScript(.workloadComparisonAwk)))
-
   private var checks: RolloutChecks { RolloutChecks(on: node, watch: watch) }
 
   /// Defines `helix_before_change` and `helix_verify_change`.
   package var library: ScriptLibrary {
-    ScriptLibrary(.verifyChange(workloads: Self.workloadsLibrary, rolloutChecks: checks.library))
+    ScriptLibrary(.verifyChange(rolloutChecks: checks.library))
   }
 
   /// The timeout in seconds for the shell functions in `library`.

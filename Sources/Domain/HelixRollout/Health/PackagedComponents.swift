@@ -31,7 +31,7 @@ package struct PackagedComponents {
   }
 
   private static func script(_ action: String) -> String {
-    renderScript(.packagedComponents(action: action, program: renderScript(.packagedComponentsAwk)))
+    renderScript(.packagedComponents(action: action))
   }
 
   private var componentsUnavailableError: Diagnostic {

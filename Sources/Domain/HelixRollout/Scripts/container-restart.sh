@@ -2,9 +2,8 @@
 #
 # The interface is `helix_restart_containers`, at the end.
 
-# The text of container-list.awk and container-selection.awk.
-helix_container_list=${helix_container_list?}
-helix_container_selection=${helix_container_selection?}
+helix_container_list=$(cat container-list.awk)
+helix_container_selection=$(cat container-selection.awk)
 
 . atomic-write.sh
 . data-dir.sh

@@ -6,8 +6,7 @@
 
 # `record` or `check`.
 action=${action?}
-# The awk program that writes the baseline and compares with it.
-program=${program?}
+program=$(cat packaged-components.awk)
 
 . data-dir.sh
 . kubectl.sh

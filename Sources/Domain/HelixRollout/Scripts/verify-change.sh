@@ -3,7 +3,7 @@
 # The functions take a BASELINE, the path of the file of workloads.sh. That of rollout-checks.sh is BASELINE.checks.
 
 . data-dir.sh
-. workloads.sh # from the caller
+. workloads.sh
 . rollout-checks.sh # from the caller
 . node-lease.sh
 

@@ -5,9 +5,8 @@
 # plugin/pkg/auth/authorizer/node/node_authorizer.go).
 # shellcheck disable=SC2034  # Callers read the delay and the timeouts.
 
-# The awk programs that write a baseline and compare with it.
-helix_baseline_program=${helix_baseline_program?}
-helix_comparison_program=${helix_comparison_program?}
+helix_baseline_program=$(cat workload-baseline.awk)
+helix_comparison_program=$(cat workload-comparison.awk)
 
 . data-dir.sh
 . kubectl.sh

@@ -84,7 +84,7 @@ struct K3sEnvironment: ServicePart {
 
   /// Returns the plan fields for a file, showing secrets by name only.
   ///
-  /// Previous values are not shown, because they never leave the host.
+  /// Previous values are not shown, because they may be secret.
   private func fieldChanges(
     _ file: FileWrite, _ wanted: EnvironmentFile, isNew: Bool
   ) -> [FieldChange] {

@@ -7,7 +7,7 @@ import HelixSpec
 /// k3s's registries.yaml, if cluster.yaml declares its content.
 ///
 /// It is compared as a whole, by keyed fingerprint: a hand-written file is overwritten once, and
-/// passwords never leave the host.
+/// passwords never reach a plan.
 struct K3sRegistries: ServicePart {
   static let kind = "k3s-registries"
   let node: K3sNode

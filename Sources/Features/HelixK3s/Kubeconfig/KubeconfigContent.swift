@@ -28,7 +28,7 @@ struct KubeconfigContent: Sendable, Hashable {
       id,
       command: """
         : inline
-        \(summaryLibrary)
+        \(ScriptLibrary.kubeconfigSummary)
         if [ -f \(K3sPaths.kubeconfig) ]; then
           { \(rewrite.script)
           } | helix_kubeconfig ''
@@ -45,7 +45,7 @@ struct KubeconfigContent: Sendable, Hashable {
     Fact<KubeconfigContent?>(
       "kubeconfig:\(path)",
       command: """
-        \(summaryLibrary)
+        \(ScriptLibrary.kubeconfigSummary)
         \(resolvePathScript(path))
         if [ -f "$helix_path" ]; then
           printf 'mode %s\\n' "$(stat -Lc %a "$helix_path" 2>/dev/null || stat -Lf %Lp "$helix_path")"
@@ -65,10 +65,6 @@ struct KubeconfigContent: Sendable, Hashable {
     case $helix_path in '~/'*) helix_path=$HOME/${helix_path#'~/'} ;; esac
     """
   }
-
-  /// Defines `helix_kubeconfig`.
-  private static let summaryLibrary = ScriptLibrary(
-    .kubeconfigSummary(kubeconfigValues: renderScript(.kubeconfigValuesAwk)))
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> KubeconfigContent? {

@@ -8,8 +8,7 @@
 #
 # The file cannot be returned and parsed as YAML, because facts must not contain its keys.
 
-# The text of kubeconfig-values.awk.
-helix_kubeconfig_values=${helix_kubeconfig_values?}
+helix_kubeconfig_values=$(cat kubeconfig-values.awk)
 
 # One of the two keyed hashes of `helix_fingerprint`, applied to every value with one process each. It consumes the first
 # line as the key, so neither the key nor a value is ever an argument.

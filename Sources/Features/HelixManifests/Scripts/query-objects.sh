@@ -17,8 +17,7 @@
 #   9  the substitute manifest of a `StrategySwitch`; empty if there is none
 #  10  `once:KEY` for an object that a `once` phase may have handed over
 
-# The program compare-objects.awk.
-comparison=${comparison?}
+comparison=$(cat compare-objects.awk)
 
 . kubectl.sh
 . server-side-apply.sh

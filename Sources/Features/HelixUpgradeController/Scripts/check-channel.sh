@@ -1,7 +1,6 @@
 # Fails if the channel's version is a downgrade for a node or skips a minor version, or if that is unknown.
 
-# The program version-skew.awk.
-version_skew=${version_skew?}
+version_skew=$(cat version-skew.awk)
 
 set -e
 . upgrade-plan.sh # from the caller

@@ -160,7 +160,7 @@ struct ManifestSecretTests {
       var script: String = instruction.script ?? ""
       if case .feed(let feed) = instruction { script = feed.script }
       let kubectl = ScriptFiles.abridge(script).filter { $0.hasSuffix("kubectl.sh") }
-      #expect(script.contains(ScriptLibrary.secretKubectl.description), renderScript("\(kubectl)"))
+      #expect(script.contains(renderScript(Script(.secretKubectl))), "\(kubectl)")
       #expect(!kubectl.contains { $0.hasSuffix(" kubectl.sh") })
     }
   }

@@ -7,6 +7,7 @@ struct ScriptFiles {
   private enum Line {
     case text(String)
     case input(String)
+    case program(String)
     case arguments
     case library(String)
     case libraryOfCaller
@@ -41,6 +42,7 @@ struct ScriptFiles {
     if line.hasSuffix(".sh # from the caller") { return .libraryOfCaller }
     if line.hasPrefix(". "), line.hasSuffix(".sh") { return .library(String(line.dropFirst(2))) }
     let name = String(line.prefix { $0 != "=" })
+    if line.hasPrefix("\(name)=$(cat "), line.hasSuffix(".awk)") { return .program(name) }
     return line == "\(name)=${\(name)?}" ? .input(name) : .text(line)
   }
 
@@ -88,6 +90,8 @@ struct ScriptFiles {
     switch line {
     case .text(let text): lines[index] == text ? Match(end: index + 1, summary: []) : nil
     case .input(let name): assignment(to: "\(name)=", at: index)
+    case .program(let name):
+      assignment(to: "\(name)=", at: index).map { Match(end: $0.end, summary: []) }
     case .arguments: assignment(to: "set --", at: index)
     case .library(let name):
       match(name, at: index).map { Match(end: $0.end, summary: []) } ?? repeatedLibrary(at: index)

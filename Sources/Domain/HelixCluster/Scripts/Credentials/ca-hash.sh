@@ -1,5 +1,4 @@
-# The text of root-certificate.awk.
-helix_find_root=${helix_find_root?}
+helix_find_root=$(cat root-certificate.awk)
 
 # `helix_ca_hash` reads a CA bundle and prints the hash that k3s puts into its tokens. For a single certificate it
 # hashes the bytes; for a chain, the DER form of the first certificate's self-signed root (k3s

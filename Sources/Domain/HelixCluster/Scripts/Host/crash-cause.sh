@@ -1,7 +1,6 @@
 # A shell function that explains a crash loop of k3s.
 
-# The text of fatal-line.awk.
-helix_fatal_program=${helix_fatal_program?}
+helix_fatal_program=$(cat fatal-line.awk)
 
 . crash-loop.sh
 . data-dir.sh

@@ -1,7 +1,6 @@
 # A shell function that detects a crash loop of k3s for apply, plan and status. UNIT is a name without `.service`.
 
-# The text of crash-loop.awk.
-helix_loop_program=${helix_loop_program?}
+helix_loop_program=$(cat crash-loop.awk)
 
 # `helix_is_crash_looping UNIT` succeeds if the unit is in a crash loop, as crash-loop.awk defines it.
 helix_is_crash_looping() (

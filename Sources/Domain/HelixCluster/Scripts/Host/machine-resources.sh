@@ -1,5 +1,4 @@
-# The text of machine-resources.awk.
-helix_resources=${helix_resources?}
+helix_resources=$(cat machine-resources.awk)
 
 # `helix_directory PATH` sets `helix_at` to the longest part that exists. A disk may be mounted at any directory of the path.
 helix_directory() {

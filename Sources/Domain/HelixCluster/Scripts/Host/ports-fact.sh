@@ -5,8 +5,7 @@
 
 # Words of the form `HEX=DECIMAL`; /proc has a port as four hexadecimal digits.
 helix_ports=${helix_ports?}
-# The text of port-owners.awk.
-helix_owners_program=${helix_owners_program?}
+helix_owners_program=$(cat port-owners.awk)
 
 . k3s-units.sh
 

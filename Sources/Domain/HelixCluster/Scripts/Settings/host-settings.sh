@@ -14,9 +14,9 @@
 #
 # KEY is the long name of a setting. VALUE is escaped for `printf %b`, and LINE is the value on one line.
 
-# The texts of config-file.awk and host-settings.awk, and the `selected` input of the latter.
-helix_config_program=${helix_config_program?}
-helix_settings_program=${helix_settings_program?}
+helix_config_program=$(cat config-file.awk)
+helix_settings_program=$(cat host-settings.awk)
+# The `selected` input of host-settings.awk.
 helix_selected_keys=${helix_selected_keys?}
 
 . k3s-units.sh

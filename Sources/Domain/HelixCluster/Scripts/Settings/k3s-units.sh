@@ -5,8 +5,8 @@
 #
 # The variables `helix_cached_…` are set only while facts are read; see unit-cache.sh.
 
-# The text of unit-command.awk, and its inputs.
-helix_unit_program=${helix_unit_program?}
+helix_unit_program=$(cat unit-command.awk)
+# The inputs `keys` and `opaque` of that program.
 helix_key_names=${helix_key_names?}
 helix_opaque_keys=${helix_opaque_keys?}
 

@@ -70,7 +70,7 @@ struct RealEtcdTests {
   func memberList() throws {
     let result = try runWithThreeMembers(
       """
-      \(withTestPorts(ScriptLibrary.etcdStatus.description))
+      \(withTestPorts(renderScript(Script(.etcdStatus))))
       mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
       lists() { helix_etcd | grep '^member' | sort | grep .; }
       until_so lists
@@ -85,8 +85,8 @@ struct RealEtcdTests {
   func quorumForRollback() throws {
     let result = try runWithThreeMembers(
       """
-      \(withTestPorts(ScriptLibrary.etcdMembers.description))
-      \(withTestPorts(ScriptLibrary.etcdQuorum.description))
+      \(withTestPorts(renderScript(Script(.etcdMembers))))
+      \(withTestPorts(renderScript(Script(.etcdQuorum))))
       helix_quorum_allows_stop && echo allowed
       case $first in 4:*) follower=2 ;; *) follower=1 ;; esac
       kill -9 "$(echo "$pids" | cut -d ' ' -f "$follower")"
@@ -103,8 +103,8 @@ struct RealEtcdTests {
   func unreadableCertificate() throws {
     let result = try runWithThreeMembers(
       """
-      \(withTestPorts(ScriptLibrary.etcdMembers.description))
-      \(withTestPorts(ScriptLibrary.etcdQuorum.description))
+      \(withTestPorts(renderScript(Script(.etcdMembers))))
+      \(withTestPorts(renderScript(Script(.etcdQuorum))))
       helix_members() { false; }
       helix_data=/nowhere
       helix_quorum_allows_stop
@@ -124,7 +124,7 @@ struct RealEtcdTests {
     let result = try runWithThreeMembers(
       renderScript(
         """
-        \(withTestPorts(ScriptLibrary.etcdAPI.description))
+        \(withTestPorts(renderScript(Script(.etcdAPI))))
         \(ScriptLibrary.tokenKey)
         list() { helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' | grep -c '"name":'; }
         key=$(printf '/bootstrap/%s' "$(echo secret | helix_snapshot_key)" | base64 -w0)
@@ -147,7 +147,7 @@ struct RealEtcdTests {
         own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
         helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"CORRUPT\\"}" >/dev/null
         mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
-        (\(withTestPorts(ScriptLibrary.etcdStatus.description))
+        (\(withTestPorts(renderScript(Script(.etcdStatus))))
         helix_etcd) | grep -x -e corrupt -e 'etcd .*'
         """))
     let refused = String(
@@ -165,7 +165,7 @@ struct RealEtcdTests {
     guard case .run(let script)? = step.instructions.first else { throw Diagnostic("no script") }
     let result = try runWithThreeMembers(
       """
-      \(withTestPorts(ScriptLibrary.etcdAPI.description))
+      \(withTestPorts(renderScript(Script(.etcdAPI))))
       size() { ask metrics | awk -v name="etcd_mvcc_db_total_size_in_$1" '$1 == name { printf "%.0f", $2 }'; }
       is_small() { [ "$(size "$1")" -lt 1000000 ]; }
       value=$(head -c 90000 /dev/zero | base64 -w0)

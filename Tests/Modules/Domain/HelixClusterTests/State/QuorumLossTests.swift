@@ -27,8 +27,8 @@ struct QuorumLossTests {
     "lists the voting members of a real etcd that restarted without quorum",
     .needsComponent("etcd"))
   func listsPeersWithoutQuorum() throws {
-    let library = ScriptLibrary.etcdPeers.description.replacing("2380", with: "$1")
-    let status = ScriptLibrary.etcdStatus.description.replacing("2381", with: "$3")
+    let library = renderScript(Script(.etcdPeers)).replacing("2380", with: "$1")
+    let status = renderScript(Script(.etcdStatus)).replacing("2381", with: "$3")
     let result = try ShellHost().run(
       .run(
         script: renderScript(
