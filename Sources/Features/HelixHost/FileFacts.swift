@@ -69,7 +69,6 @@ extension Fact where Value == FileState {
     fact(
       "file", path, checksum: \.sha256,
       content: """
-        \(ScriptLibrary.checksums)
         sum=$(sha256sum <"$f") && echo "sha256 ${sum%% *}"
         [ "${sum%% *}" = '\(desired)' ] ||
         if [ "$helix_size" -le \(FileState.maxDiffBytes) ]; then echo; cat "$f"; fi
@@ -82,10 +81,7 @@ extension Fact where Value == FileState {
   package static func secretFile(_ path: String) -> Fact<FileState> {
     fact(
       "sealed-file", path, checksum: \.fingerprint,
-      content: """
-        \(ScriptLibrary.checksums)
-        sum=$(helix_fingerprint <"$f") && echo "fingerprint $sum"
-        """)
+      content: #"sum=$(helix_fingerprint <"$f") && echo "fingerprint $sum""#)
   }
 
   /// The state of a path, without a file's content.
@@ -107,6 +103,7 @@ extension Fact where Value == FileState {
       "\(name):\(path)",
       command: """
         : inline
+        \(checksum == nil ? "" : Script(.checksums))
         \(ScriptLibrary.fileAttributes)
         f=\(shellQuoted(path))
         if helix_attributes "$f" \(follows); then

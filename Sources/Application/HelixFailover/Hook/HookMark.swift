@@ -7,12 +7,10 @@ import HelixPlan
 /// The file is in the first server's etcd directory, so it is replaced together with that data. Unlike
 /// `ClusterRecord.isHookPending`, it outlasts a record repair and a move to another site.
 enum HookMark {
-  private static func script(_ action: String) -> String {
-    renderScript(.hookMark(action: action))
-  }
+  private static func script(_ action: String) -> Script { .hookMark(action: action) }
 
   static let fact = Fact<Bool>(
-    "failover-hook-mark", command: Script(script("read")),
+    "failover-hook-mark", command: script("read"),
     parse: { (answer) throws(Diagnostic) in
       guard answer.status == 0 else {
         throw Diagnostic("cannot determine whether the hook has run")
@@ -33,6 +31,6 @@ enum HookMark {
     PhaseChange(
       type: "hook", title: title, host: server,
       reason: "pods must not be scheduled before the hook has succeeded",
-      instructions: [.run(titled: title, script(action))], timeout: 120)
+      instructions: [.run(titled: title, renderScript(script(action)))], timeout: 120)
   }
 }

@@ -9,9 +9,9 @@ enum NodeArguments {
 
   /// Returns a row of tab-separated columns with its last one, the annotation, redacted.
   ///
-  /// An annotation that is not a JSON list is omitted.
+  /// A list that is not valid JSON is omitted.
   static func redacted(row: String, fingerprint: ([UInt8]) -> String) -> String {
-    let start: String.Index = row.lastIndex(of: "\t").map(row.index(after:)) ?? row.startIndex
+    guard let start = row.firstRange(of: "\t[").map({ row.index(after: $0.lowerBound) }) else { return row }
     let (columns, annotation) = (String(row[..<start]), String(row[start...]))
     guard let list = (try? JSONReader.read(annotation))?.list else { return columns }
     let words: [String] = redacted(list.map { $0.text ?? "" }, fingerprint: fingerprint)

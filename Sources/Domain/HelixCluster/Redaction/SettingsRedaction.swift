@@ -74,7 +74,7 @@ package struct SettingsRedaction: RawTextRedaction {
 }
 
 /// What the inventory declares about the settings that may be secret.
-struct DeclaredSecrets: Sendable {
+struct DeclaredSecrets: Sendable, Hashable {
   /// The keys that have a secret.
   var keys: Set<String> = []
   /// `KEY=NAME` for each argument in plain text.

@@ -103,6 +103,7 @@ package struct FactRequest: Hashable, Sendable {
   package static func == (left: FactRequest, right: FactRequest) -> Bool {
     (left.id, left.program, left.batchScript, left.setup, left.user, left.isOptional)
       == (right.id, right.program, right.batchScript, right.setup, right.user, right.isOptional)
+      && left.redaction.map { AnyHashable($0) } == right.redaction.map { AnyHashable($0) }
   }
 
   // Hash only the ID: commands are long, and different requests share an ID only by mistake.

@@ -42,7 +42,7 @@ package struct RawText: Sendable {
 }
 
 /// The rules that turn a `RawText` into text that may be shown and stored.
-package protocol RawTextRedaction: Sendable {
+package protocol RawTextRedaction: Sendable, Hashable {
   /// Returns the redacted lines; nil for an unknown form.
   func lines(of raw: RawText, fingerprint: ([UInt8]) -> String) -> [String]?
 }

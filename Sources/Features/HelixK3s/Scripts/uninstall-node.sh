@@ -68,6 +68,10 @@ rm -f "$state/k3s-components" "$state/k3s-upgrade" "$state"/k3s-upgrade.*
 rm -f "$state/k3s-trial" "$state"/k3s-trial.* "$state/k3s-taken-back" /usr/local/bin/k3s.next \
   "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities" "$state/k3s-service-files" \
   "$state/k3s-restore" "$state"/k3s-restore.* "$state/k3s-binary" "$state/sources"
+# The output of a restart may have the settings; see crash-cause.sh.
+for output in "$state"/steps/*/output*; do
+  ! grep -qs 'helix-raw ' "$output" || rm -f "$output"
+done
 
 # Remove the files of `k3s.files`; see `FileMarker`. A staged marker does not claim the current file.
 for marker in "$state"/k3s-files/*.path*; do

@@ -6,6 +6,7 @@
 . atomic-write.sh
 . etcd-api.sh
 . local-server.sh
+. token-in-etcd.sh
 . token-key.sh
 
 set -eu

@@ -80,7 +80,8 @@ struct EtcdDefragmentation: Resource {
       """
       \(ScriptLibrary.etcdAlarms)
       [ -z "$(helix_full_members)" ] || exit 0
-      \(healthy.script)
+      \(ScriptLibrary.serverHealth)
+      helix_datastore_is_healthy
       """)
     return wait
   }

@@ -1,8 +1,7 @@
-. data-dir.sh
 . local-server.sh
 
-# `helix_admin_request URL…` prints the responses of the local API, which `helix_find_server` locates. It fails
-# on a host without curl.
+# `helix_admin_request URL…` prints the responses of the local API, which `helix_find_server` locates. It reads
+# `helix_data`, and fails on a host without curl.
 #
 # curl needs a tenth of kubectl's CPU time. Both use the same address and certificates (k3s pkg/server/server.go,
 # `writeKubeConfig`).

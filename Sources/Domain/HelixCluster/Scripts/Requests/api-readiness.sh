@@ -1,4 +1,5 @@
 . admin-request.sh
+. data-dir.sh
 . upgrade-jobs.sh
 
 # `helix_api_readiness LISTS-UPGRADES` succeeds if the local API is ready, and otherwise prints `api-not-ready` and

@@ -235,7 +235,7 @@ struct EtcdAPITests {
     arguments: Variant.allCases)
   func tokenKey(_ variant: Variant) throws {
     let result = try Server(variant).run(
-      renderScript("\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd"))
+      renderScript("\(ScriptLibrary.tokenInEtcd)\nhelix_token_in_etcd"))
     #expect(result.output == "0123456789ab", "\(result.all)")
   }
 

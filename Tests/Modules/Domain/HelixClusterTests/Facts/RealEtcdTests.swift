@@ -85,7 +85,6 @@ struct RealEtcdTests {
   func quorumForRollback() throws {
     let result = try runWithThreeMembers(
       """
-      \(withTestPorts(renderScript(Script(.etcdMembers))))
       \(withTestPorts(renderScript(Script(.etcdQuorum))))
       helix_quorum_allows_stop && echo allowed
       case $first in 4:*) follower=2 ;; *) follower=1 ;; esac
@@ -103,7 +102,6 @@ struct RealEtcdTests {
   func unreadableCertificate() throws {
     let result = try runWithThreeMembers(
       """
-      \(withTestPorts(renderScript(Script(.etcdMembers))))
       \(withTestPorts(renderScript(Script(.etcdQuorum))))
       helix_members() { false; }
       helix_data=/nowhere
@@ -124,7 +122,7 @@ struct RealEtcdTests {
     let result = try runWithThreeMembers(
       renderScript(
         """
-        \(withTestPorts(renderScript(Script(.etcdAPI))))
+        \(withTestPorts(renderScript(.tokenInEtcd)))
         \(ScriptLibrary.tokenKey)
         list() { helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' | grep -c '"name":'; }
         key=$(printf '/bootstrap/%s' "$(echo secret | helix_snapshot_key)" | base64 -w0)

@@ -145,7 +145,7 @@ struct ObservationScriptTests {
   @Test("reports that sha256sum is missing on the host")
   func noChecksums() async throws {
     let script = ObservationScript(
-      [FactRequest(id: FactID("a"), command: "helix_fingerprint </dev/null")], nonce: "n0nce")
+      [FactRequest(id: FactID("a"), command: "\(ScriptLibrary.checksums)")], nonce: "n0nce")
     let text = String(decoding: script.text(key: key, now: 0).reveal(), as: UTF8.self)
       .replacing(ShellScript.environmentSetup, with: "PATH=/nonexistent")
     let output = try await LocalHost.shell.run(Command("sh -s", input: .text(text)))

@@ -52,6 +52,15 @@ struct UninstallTests {
   private var isShareIntact: Bool { host.root.text(of: "share/keep") == "precious" }
   private var isInstalled: Bool { host.root.text(of: "var/lib/rancher/k3s/agent/state") == "node" }
 
+  @Test("deletes the output of a step that has the settings of k3s, and keeps any other")
+  func deletesRawOutput() throws {
+    let steps = "var/lib/helix-infra/steps"
+    try host.root.write("k3s is in a crash loop: \u{1E}helix-raw log 61;\n", to: "\(steps)/a/output")
+    try host.root.write("drained\n", to: "\(steps)/b/output")
+    #expect(try uninstall(after: "").status == 0)
+    #expect(["a", "b"].map { host.root.text(of: "\(steps)/\($0)/output") } == [nil, "drained\n"])
+  }
+
   @Test(
     "reports a mount under a k3s directory and deletes nothing",
     arguments: Scripts.allCases,
