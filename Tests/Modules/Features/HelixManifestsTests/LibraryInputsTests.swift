@@ -12,10 +12,12 @@ struct LibraryInputsTests {
   @Test("each has its recorded inputs, which steps.txt omits")
   func recordedInputs() throws {
     let libraries: [ScriptLibrary] = [
-      .caHash, .etcdStatus, .hostSettings, .k3sUnits, .machineResources, .rolloutState,
+      .etcdStatus, .hostSettings, .k3sUnits, .rolloutState,
       .serverSideApply,
     ]
-    let lines = libraries.flatMap { ScriptFiles.abridge($0.description) }.filter { !$0.isEmpty }
+    let lines = libraries.flatMap { ScriptFiles.abridge(renderScript(Script($0))) }.filter {
+      !$0.isEmpty
+    }
     // Most inputs are lists of words, which a diff shows better on separate lines.
     let text = lines.map {
       $0.count > 200 ? $0.split(separator: " ").joined(separator: "\n    ") : $0

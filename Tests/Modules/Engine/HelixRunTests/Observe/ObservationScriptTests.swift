@@ -34,8 +34,9 @@ struct ObservationScriptTests {
     "shared setup code runs once, and only the facts that request it see its variables",
     arguments: shells)
   func setup(shell: String) async throws {
-    let counts = "runs=$((runs + 1)); echo noise; cat"
-    let requests = [[counts], [], [counts], ["runs=other; false"], []].enumerated().map {
+    let counts: Script = "runs=$((runs + 1)); echo noise; cat"
+    let setups: [Script?] = [counts, nil, counts, "runs=other; false", nil]
+    let requests = setups.enumerated().map {
       FactRequest(id: FactID("fact-\($0)"), command: "echo $runs; runs=changed", setup: $1)
     }
     let script = ObservationScript(requests, nonce: "n0nce")

@@ -38,7 +38,8 @@ struct ComponentObjectsTests {
       try host.write("", to: "\(Self.manifests)/\(file)")
     }
     let result = try host.run(
-      script: "\(ComponentObjects.manifests(of: "shop"))\nhelix_component_manifests -L", in: shell)
+      script: renderScript(
+        "\(ComponentObjects.manifests(of: "shop"))\nhelix_component_manifests -L"), in: shell)
     #expect(
       result.output.split(separator: "\n").map(String.init).sorted()
         == selected.map { host.path("\(Self.manifests)/\($0)") })
