@@ -11,7 +11,10 @@ enum NodeArguments {
   ///
   /// A list that is not valid JSON is omitted.
   static func redacted(row: String, fingerprint: ([UInt8]) -> String) -> String {
-    guard let start = row.firstRange(of: "\t[").map({ row.index(after: $0.lowerBound) }) else { return row }
+    let tab: String.Index? = row.firstRange(of: "\t[")?.lowerBound
+    guard let start = row.hasPrefix("[") ? row.startIndex : tab.map(row.index(after:)) else {
+      return row
+    }
     let (columns, annotation) = (String(row[..<start]), String(row[start...]))
     guard let list = (try? JSONReader.read(annotation))?.list else { return columns }
     let words: [String] = redacted(list.map { $0.text ?? "" }, fingerprint: fingerprint)

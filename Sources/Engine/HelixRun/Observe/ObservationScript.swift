@@ -60,7 +60,7 @@ extension ObservationScript {
         }
         answers[request.id] = answer
       } else if !isFull {
-        throw incompleteOutput(after: index, total: requests.count)
+        throw incompleteOutput(after: index)
       }
     }
     if answers.isEmpty, let first = requests.first { throw outputLimitError(first) }
@@ -81,9 +81,9 @@ extension ObservationScript {
       remedy: "install coreutils on the host, then run \(.resume)")
   }
 
-  private func incompleteOutput(after count: Int, total: Int) -> Diagnostic {
+  func incompleteOutput(after count: Int) -> Diagnostic {
     Diagnostic(
-      "the host returned only \(count) of \(total) facts",
+      "the host returned only \(count) of \(requests.count) facts",
       reason: "the connection closed or the remote shell exited early",
       remedy: "check that sh runs on the host without errors, then run plan again")
   }

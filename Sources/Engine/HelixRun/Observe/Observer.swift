@@ -113,6 +113,8 @@ extension Observer {
     }
     let received = clock.wallTime / 1000
     do throws(Diagnostic) {
+      // Without a fact, only the status shows whether the shell works.
+      guard output.status == 0 || !requests.isEmpty else { throw script.incompleteOutput(after: 0) }
       var answers = try script.answers(in: output.output, key: fingerprintKey)
       for request in requests where request.readsControllerTime {
         answers[request.id]?.output += "\(received)\n"

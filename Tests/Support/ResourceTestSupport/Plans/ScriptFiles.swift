@@ -28,7 +28,9 @@ struct ScriptFiles {
     for file in paths.filter({ $0.contains("/Scripts/") }).map({ sources.appending(path: $0) })
     where ["sh", "awk"].contains(file.pathExtension) {
       let text = (try? String(contentsOf: file, encoding: .utf8)) ?? ""
-      files[file.lastPathComponent] = text.split(separator: "\n").compactMap { parse(String($0)) }
+      files[file.lastPathComponent] = text.split(separator: "\n").compactMap { line in
+        parse(String(file.pathExtension == "awk" ? line.drop { $0 == " " } : line))
+      }
     }
     return files
   }()
@@ -95,7 +97,7 @@ struct ScriptFiles {
     case .arguments: assignment(to: "set --", at: index)
     case .library(let name):
       match(name, at: index).map { Match(end: $0.end, summary: []) } ?? repeatedLibrary(at: index)
-    case .libraryOfCaller: repeatedLibrary(at: index) ?? longestMatch(at: index)
+    case .libraryOfCaller: longestMatch(at: index) ?? repeatedLibrary(at: index)
     }
   }
 

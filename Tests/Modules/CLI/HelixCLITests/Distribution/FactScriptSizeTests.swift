@@ -23,7 +23,7 @@ struct FactScriptSizeTests {
     let (planSize, statusSize) = (
       try size(of: project.desired.requiredFacts), try size(of: status.requiredFacts)
     )
-    #expect(planSize <= 93_000)
+    #expect(planSize <= 82_000)
     #expect(statusSize <= 54_000)
   }
 

@@ -148,7 +148,8 @@ struct ObservationScriptTests {
     let script = ObservationScript(
       [FactRequest(id: FactID("a"), command: "\(ScriptLibrary.checksums)")], nonce: "n0nce")
     let text = String(decoding: script.text(key: key, now: 0).reveal(), as: UTF8.self)
-      .replacing(ShellScript.environmentSetup, with: "PATH=/nonexistent")
+      .replacing(
+        ShellScript.environmentSetup, with: "PATH=/nonexistent; head() { /usr/bin/head \"$@\"; }")
     let output = try await LocalHost.shell.run(Command("sh -s", input: .text(text)))
     let error = #expect(throws: Diagnostic.self) {
       try script.answers(in: output.output, key: SecretValue("key"))

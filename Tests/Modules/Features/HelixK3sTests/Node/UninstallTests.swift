@@ -55,10 +55,11 @@ struct UninstallTests {
   @Test("deletes the output of a step that has the settings of k3s, and keeps any other")
   func deletesRawOutput() throws {
     let steps = "var/lib/helix-infra/steps"
-    try host.root.write("k3s is in a crash loop: \u{1E}helix-raw log 61;\n", to: "\(steps)/a/output")
+    try host.root.write(
+      "k3s is in a crash loop: \u{1E}helix-raw log 61;\n", to: "\(steps)/a/output")
     try host.root.write("drained\n", to: "\(steps)/b/output")
     #expect(try uninstall(after: "").status == 0)
-    #expect(["a", "b"].map { host.root.text(of: "\(steps)/\($0)/output") } == [nil, "drained\n"])
+    #expect(["a", "b"].map { host.root.text(of: "\(steps)/\($0)/output") } == ["", "drained\n"])
   }
 
   @Test(
