@@ -37,9 +37,6 @@ $0 == "set -- \"$@\"" { add("Script(arguments: " parameter("arguments", "[String
 
 $1 == "." && $2 ~ /^[A-Za-z0-9_.-]+[.]sh$/ { include($2); next }
 
-# No string of awk spans lines, so its indentation means nothing.
-file ~ /[.]awk$/ { sub(/^ +/, "") }
-
 { text = text $0 "\n" }
 
 END {

@@ -7,7 +7,7 @@
 /// | line in the file | becomes |
 /// |---|---|
 /// | `node_name=${node_name?}` | the parameter `nodeName`, quoted; a prefix `helix_` is not part of the label |
-/// | `name=$(cat program.awk)` | `name=` and that awk program, quoted and without indentation |
+/// | `name=$(cat program.awk)` | `name=` and that awk program, quoted |
 /// | `set -- "$@"` | the parameter `arguments`, quoted |
 /// | `. library.sh` | that library |
 /// | `. library.sh # from the caller` | the parameter `library` |

@@ -28,12 +28,12 @@ extension EndToEndTests {
       try workingCopy.waitForActiveServers()
       // A server probes every other server, and the first one also compares the manifests.
       try workingCopy.expectCost(
-        of: "plan", "--skip-tags", "apps", processes: (server: 195, agent: 90), kubectl: 1,
+        of: "plan", "--skip-tags", "apps", processes: (server: 195, agent: 100), kubectl: 1,
         scriptBytes: 93_000)
       try workingCopy.expectCost(
-        of: "plan", processes: (server: 330, agent: 90), kubectl: 6, scriptBytes: 120_000)
+        of: "plan", processes: (server: 330, agent: 100), kubectl: 6, scriptBytes: 120_000)
       try workingCopy.expectCost(
-        of: "status", processes: (server: 155, agent: 55), kubectl: 6, scriptBytes: 90_000)
+        of: "status", processes: (server: 155, agent: 62), kubectl: 6, scriptBytes: 90_000)
       try workingCopy.expectRequests(of: "plan", server: 2, agent: 1)
       try workingCopy.expectRequests(of: "apply", "--auto-approve", server: 6, agent: 2)
     }

@@ -2,6 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
+/// `expectGoldenFiles` checks the linked scripts of steps too, which may be written in Swift.
 @Suite("the includes of shell scripts")
 struct ScriptLinkingTests {
   /// The functions of `FactPrelude` and fact-frames.sh, and those that the callers of two scripts define.
@@ -23,33 +24,20 @@ struct ScriptLinkingTests {
       })
   }
 
-  private func matches(_ pattern: String, in text: String) throws -> [String] {
-    let text = text as NSString
-    return try NSRegularExpression(pattern: pattern, options: .anchorsMatchLines)
-      .matches(in: text as String, range: NSRange(location: 0, length: text.length))
-      .map { text.substring(with: $0.range(at: 1)) }
+  private func definitions(in text: String) -> Set<String> {
+    let includes = text.split(separator: "\n").filter { $0.hasPrefix(". ") }
+      .compactMap { files[String($0.split(separator: " ")[1])] }
+    return includes.reduce(ShellCalls(text).defined) { $0.union(definitions(in: $1)) }
   }
 
-  private func definitions(in text: String) throws -> Set<String> {
-    try matches(#"^\. (\S+\.sh)"#, in: text).reduce(Set(matches(#"^\s*(\w+)\(\)"#, in: text))) {
-      $0.union(try definitions(in: files[$1] ?? ""))
-    }
-  }
-
-  /// Returns the `helix_` functions that a script calls, directly or through `helix_each`, but does not include.
-  private func undefinedCalls(in text: String) throws -> Set<String> {
-    let code = try matches(#"^((?! *#).*)"#, in: text).joined(separator: "\n")
-      .replacingOccurrences(of: "\\\n", with: "")
-    let start =
-      #"(?:^|[;|&!]|(?<!\()\(|\{ |\) |\b(?:if|then|else|elif|do|while|until)\b|helix_each "[^"]*")"#
-    return try Set(matches(start + #" *(helix_\w+)(?=[\s;)]|$)"#, in: code))
-      .subtracting(definitions(in: text)).subtracting(Self.provided)
+  private func undefinedCalls(in text: String) -> Set<String> {
+    ShellCalls(text).called.subtracting(definitions(in: text)).subtracting(Self.provided)
   }
 
   @Test("every file includes the functions that it calls")
   func callsAreDefined() throws {
     try #require(files.count > 200)
-    for (name, text) in files { #expect(try undefinedCalls(in: text) == [], "\(name)") }
+    for (name, text) in files { #expect(undefinedCalls(in: text) == [], "\(name)") }
   }
 
   @Test(
@@ -58,8 +46,8 @@ struct ScriptLinkingTests {
       "helix_served", "a && helix_served", "if ! helix_served; then :; fi", "a=$(helix_served)",
       #"helix_each "$a" helix_served"#,
     ])
-  func findsMissingInclude(line: String) throws {
-    #expect(try undefinedCalls(in: ". shell-text.sh\n\(line)") == ["helix_served"])
-    #expect(try undefinedCalls(in: ". shell-text.sh\n. secret-kubectl.sh\n\(line)") == [])
+  func findsMissingInclude(line: String) {
+    #expect(undefinedCalls(in: ". shell-text.sh\n\(line)") == ["helix_served"])
+    #expect(undefinedCalls(in: ". shell-text.sh\n. secret-kubectl.sh\n\(line)") == [])
   }
 }

@@ -41,7 +41,8 @@ struct ImmutableKeys {
   static func agentTokenFileFact(of node: K3sNode) -> Fact<String?>? {
     node.cluster.settings(of: node.host, node.role)["agent-token-file"]?.texts.last.map { path in
       Fact<String?>(
-        "k3s-agent-token-file", command: "\(ScriptLibrary.token)\nhelix_token \(shellQuoted(path))",
+        "k3s-agent-token-file",
+        command: "\(ScriptLibrary.tokenFingerprint)\nhelix_token \(shellQuoted(path))",
         parse: { FactLines($0.output)["token-password"] },
         summary: { $0.map(abbreviatedHash) ?? "absent" })
     }

@@ -1,12 +1,23 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import Synchronization
 import TestSupport
 import Testing
 
+/// Most scenarios have the same scripts.
+private let checkedScripts = Mutex<Set<String>>([])
+
 /// Compares `text` with a scenario's plan.txt, and the plan with its refused.txt and steps.txt.
+///
+/// It also checks that the scripts define every function that they call.
 func expectGoldenFiles(of plan: Plan, text: String, in folder: URL) throws {
   try expectRecorded(text, at: folder.appending(path: "plan.txt"))
+  let scripts = plan.graph.steps.flatMap { $0.instructions + $0.undo }.compactMap(\.script)
+  for script in Set(scripts) where checkedScripts.withLock({ $0.insert(script).inserted }) {
+    let calls = ShellCalls(script)
+    #expect(calls.called.subtracting(calls.defined) == [], "\(script.prefix(200))")
+  }
   let refused = folder.appending(path: "refused.txt")
   if plan.refusals.isEmpty {
     #expect(!FileManager.default.fileExists(atPath: refused.path), "nothing was refused")

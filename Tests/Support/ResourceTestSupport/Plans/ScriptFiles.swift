@@ -28,9 +28,7 @@ struct ScriptFiles {
     for file in paths.filter({ $0.contains("/Scripts/") }).map({ sources.appending(path: $0) })
     where ["sh", "awk"].contains(file.pathExtension) {
       let text = (try? String(contentsOf: file, encoding: .utf8)) ?? ""
-      files[file.lastPathComponent] = text.split(separator: "\n").compactMap { line in
-        parse(String(file.pathExtension == "awk" ? line.drop { $0 == " " } : line))
-      }
+      files[file.lastPathComponent] = text.split(separator: "\n").compactMap { parse(String($0)) }
     }
     return files
   }()

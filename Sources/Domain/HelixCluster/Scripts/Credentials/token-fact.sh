@@ -4,7 +4,7 @@
 # A no-break space.
 helix_blank=${helix_blank?}
 
-. token.sh
+. token-fingerprint.sh
 
 if [ ! -f /etc/rancher/k3s/token ]; then echo absent
 elif helix_text=$(cat /etc/rancher/k3s/token); then

@@ -7,6 +7,7 @@ helix_lists_upgrades=${helix_lists_upgrades?}
 . etcd-peers.sh
 . api-readiness.sh
 . ca-hash.sh
+. token-fingerprint.sh
 . token-in-etcd.sh
 . token-key.sh
 . service-files.sh

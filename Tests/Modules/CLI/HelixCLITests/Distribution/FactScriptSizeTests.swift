@@ -11,7 +11,7 @@ import Testing
 
 @Suite("the size of the example's fact scripts")
 struct FactScriptSizeTests {
-  @Test("the scripts of plan and status stay within their limits")
+  @Test("the scripts of plan and status define what they call, and stay within their limits")
   func sizes() throws {
     let project = try Project.load(
       PlanRequest(
@@ -24,11 +24,18 @@ struct FactScriptSizeTests {
       try size(of: project.desired.requiredFacts), try size(of: status.requiredFacts)
     )
     #expect(planSize <= 82_000)
-    #expect(statusSize <= 54_000)
+    #expect(statusSize <= 56_000)
   }
 
   private func size(of requests: [HostName: [FactRequest]]) throws -> Int {
-    ObservationScript(try #require(requests["master-1"]), nonce: randomNonce())
-      .text(key: SecretValue(randomNonce()), now: 0).reveal().count
+    let facts = try #require(requests["master-1"])
+    let framing = ["helix_begin", "helix_end", "helix_fingerprint", "helix_fingerprint_of"]
+    for fact in facts {
+      let calls = ShellCalls(renderScript(fact.batchScript ?? fact.program))
+      #expect(calls.called.subtracting(calls.defined).subtracting(framing) == [], "\(fact.id)")
+    }
+    let script = ObservationScript(facts, nonce: randomNonce()).text(
+      key: SecretValue(randomNonce()), now: 0)
+    return script.reveal().count
   }
 }

@@ -19,8 +19,8 @@ struct ServerFactsTests {
       "k3s", "case $* in *jobs*) echo 'job m2 ' ;; *) echo '[-]etcd failed'; exit 1 ;; esac")
     let script = renderScript(
       """
-      helix_data=$ROOT
       \(ScriptLibrary.apiReadiness)
+      helix_data=$ROOT
       helix_api_readiness true
       """)
     let list = #"{"kind":"JobList","apiVersion":"batch/v1","metadata":{},"items":"#

@@ -77,7 +77,9 @@ struct NodeStartTests {
     var scenario = try K3sScenario(hosts)
     if !hosts.hasPrefix("server master-1 fresh") { try scenario.setConfig(of: "master-1") }
     let start = try scenario.plan().requireStep("\(host)/k3s-service#start")
-    #expect(start.instructions.contains { $0.script?.contains("get lease") == true } == waits)
+    #expect(
+      start.instructions.contains { $0.script?.contains("\nhelix_kubelet_is_running ") == true }
+        == waits)
   }
 
   @Test("the Lease is read with BusyBox's date")
