@@ -28,6 +28,7 @@ helix_node_is_ready() {
   [ -z "$helix_version" ] || helix_jsonpath=$helix_jsonpath' version={.status.nodeInfo.kubeletVersion}'
   # shellcheck disable=SC2046  # Each field is one word.
   set -- $(helix_kubectl_within 15 ${4:+--kubeconfig "$4"} get node "$1" -o jsonpath="$helix_jsonpath")
+  # shellcheck disable=SC2034  # server-health.sh reads it.
   helix_voter=${2-}
   case ${1-} in
   ready=True) ;;

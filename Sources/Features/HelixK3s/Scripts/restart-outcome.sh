@@ -1,6 +1,6 @@
 # The part of restart-k3s.sh that reports a failed change, and records it for a run that did not see the output. It uses
 # the inputs and libraries of that script.
-# shellcheck disable=SC2154
+# shellcheck disable=SC2031,SC2154
 
 . atomic-write.sh
 . k3s-journal.sh

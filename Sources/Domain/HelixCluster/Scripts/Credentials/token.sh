@@ -2,6 +2,7 @@
 #
 # `helix_parse_token TOKEN` splits `K10CA-HASH::USER:PASSWORD` into `helix_hash`, `helix_user` and `helix_rest`, the
 # password. A short token is only a password.
+# shellcheck disable=SC2034  # Callers read the parts.
 helix_parse_token() {
   helix_hash='' helix_user='' helix_rest=$1
   case $helix_rest in
@@ -9,7 +10,6 @@ helix_parse_token() {
     helix_rest=${helix_rest#K10}
     helix_hash=${helix_rest%%::*}
     helix_rest=${helix_rest#*::}
-    # shellcheck disable=SC2034  # Callers read helix_user.
     case $helix_rest in *:*) helix_user=${helix_rest%%:*} helix_rest=${helix_rest#*:} ;; esac ;;
   esac
 }
