@@ -15,7 +15,10 @@ package struct ClockReading: Sendable, Hashable {
 
   package static let fact = Fact<ClockReading>(
     "k3s-clock",
-    command: #": inline\#nprintf '%s %s\n' "$(date +%s)" "${\#(FactPrelude.nowVariable):-}""#,
+    command: #"""
+      : inline
+      printf '%s %s\n' "$(date +%s)" "${\#(FactPrelude.nowVariable):-}"
+      """#,
     parse: parse, summary: \.summary)
 
   /// The range of possible offsets from the operator's clock, in seconds; positive if the host is ahead.

@@ -61,8 +61,11 @@ struct RestartDecision {
   static func reasons(
     _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, restartReasons: [String]
   ) -> [String] {
-    guard state.hasUnverifiedFiles, restartReasons.isEmpty, !clusterState.isHealthy(node, state)
-    else {
+    // A Node stays Ready for most of a minute after its kubelet has exited.
+    let unit: K3sHostState.Unit = state.unit(node.role)
+    let isHealthy: Bool =
+      clusterState.isHealthy(node, state) && !unit.isStarting && unit.crashLoop == nil
+    guard state.hasUnverifiedFiles, restartReasons.isEmpty, !isHealthy else {
       return restartReasons
     }
     return ["the node is unhealthy after a change by an interrupted run"]

@@ -66,6 +66,22 @@ struct NodeStartTests {
   }
 
   @Test(
+    "restarts an agent that fails after an interrupted change, although its Node is still Ready",
+    arguments: [
+      ("activating", "", true), ("active", "crash-loop-of-k3s-agent oops\n", true),
+      ("active", "", false),
+    ])
+  func staleReadiness(activity: String, crashLoop: String, restarts: Bool) throws {
+    var scenario = try K3sScenario("server master-1 server\nagent worker-1 agent")
+    try scenario.setConfig(of: "master-1")
+    try scenario.setConfig(of: "worker-1")
+    scenario.answers["worker-1/k3s-state"] =
+      try K3sScenario.profile("agent", "k3s-state")
+      .replacing("k3s-agent active", with: "k3s-agent \(activity)") + "\non-trial\n" + crashLoop
+    #expect(try scenario.plan().restartedHosts == (restarts ? ["worker-1"] : []))
+  }
+
+  @Test(
     "only a start that creates the Node does not wait for the Lease",
     arguments: [
       ("server master-1 fresh", "master-1", false),
