@@ -130,8 +130,8 @@ extension EndToEndTests {
       let rest = lines.filter { line in !servers.contains { line.contains("\($0):") } }
       try Data(rest.joined(separator: "\n").utf8).write(to: hosts)
       try #require(try pollBlocking { try workingCopy.helix("status").all.contains(command) })
-      let drift = try workingCopy.helix("drift")
-      #expect(drift.all.contains(command), "\(drift.all)")
+      // Only etcd knows those servers, and it is down for some seconds when k3s exits for the loss of its leases.
+      try #require(try pollBlocking { try workingCopy.helix("drift").all.contains(command) })
       let refused = try workingCopy.helix("apply", "--auto-approve")
       #expect(refused.status == 4 && refused.all.contains(command), "\(refused.all)")
       try Data(inventory.utf8).write(to: hosts)
