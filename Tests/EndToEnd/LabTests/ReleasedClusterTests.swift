@@ -44,7 +44,8 @@ extension EndToEndTests {
     }
 
     /// Kills both an apply of 0.3 and its script on the agent, after that script has replaced config.yaml.
-    private func interruptRestart(of project: WorkingCopy, cluster: String, maxPods: String) throws {
+    private func interruptRestart(of project: WorkingCopy, cluster: String, maxPods: String) throws
+    {
       project.binary = try #require(version3Binary)
       defer { project.binary = helixInfra }
       try project.set("kubelet-arg: [max-pods=\(maxPods)]", of: "agent", in: cluster)

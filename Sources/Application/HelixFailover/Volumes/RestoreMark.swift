@@ -21,7 +21,9 @@ enum RestoreMark: String, Sendable {
   /// Whether the volumes must be restored before workloads run.
   var isPending: Bool { self != .intended }
 
-  private static func script(_ action: String) -> Script { .restoreMark(action: action, markPath: path) }
+  private static func script(_ action: String) -> Script {
+    .restoreMark(action: action, markPath: path)
+  }
 
   /// The fact that reads the mark; nil if there is none.
   static let fact = Fact<RestoreMark?>(
@@ -33,7 +35,9 @@ enum RestoreMark: String, Sendable {
 
   /// Returns the instruction that writes the marker file, or removes the file if `mark` is nil.
   static func updateInstruction(_ mark: RestoreMark?) -> Instruction {
-    guard mark != .intended else { return .run(titled: "mark the etcd data", renderScript(script("intend"))) }
+    guard mark != .intended else {
+      return .run(titled: "mark the etcd data", renderScript(script("intend")))
+    }
     return mark.map { .write(FileWrite(path: path, content: TemplateText("\($0.rawValue)\n"))) }
       ?? .run(script: "rm -f \(path)")
   }

@@ -135,7 +135,10 @@ struct SettingsRedactionTests {
 
   @Test(
     "redacts a token in a Node's arguments that k3s did not recognize",
-    arguments: [#""--token=canary""#, #""--node-name","a","-t=canary""#, #""canary""#, #""-t","canary",\#t"--x""#])
+    arguments: [
+      #""--token=canary""#, #""--node-name","a","-t=canary""#, #""canary""#,
+      #""-t","canary",\#t"--x""#,
+    ])
   func tokenInNodeArguments(words: String) throws {
     let host = try K3sInstallation(command: "server").makeHost()
     let row = "node\ta" + String(repeating: "\t", count: 13) + #"["server",\#(words)]"#
