@@ -290,8 +290,9 @@ struct ClusterLockTests {
     // Expect two requests: the initial state query and a renewal.
     #expect(await eventually { servers.machines[2].commands.count == 2 })
     servers.machines[2].isHanging = false
-    // The hanging renewal times out, and the next renewal succeeds.
-    for _ in 1...2 {
+    // The hanging renewal times out, and the next renewal succeeds. The timer of another renewal can be counted before
+    // that server has set its own, so two rounds may not suffice; four still end before the lease does.
+    for _ in 1...4 {
       // One timer for each server, and one for the expiry of the lock.
       await clock.waitForSleepers(4)
       clock.advance(by: .seconds(10))
