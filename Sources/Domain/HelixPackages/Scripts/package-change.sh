@@ -94,12 +94,22 @@ helix_apt_change() {
     -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
 }
 
+helix_dpkg_configure() { helix_apt_run dpkg --force-confdef --force-confold --configure -a; }
+
+# `helix_apt_recover` completes an installation that a crash has interrupted, because apt refuses every change while
+# dpkg's journal has an entry (apt-pkg/deb/debsystem.cc, `CheckUpdates`).
+helix_apt_recover() {
+  helix_apt_wait
+  set -- "${helix_dpkg_status%/*}/updates/"[0-9]*
+  [ ! -e "$1" ] || helix_dpkg_configure || helix_apt_change --fix-broken --no-remove --no-install-recommends install
+}
+
 # `helix_apt_change_removing ALLOWED ARGUMENT…` is `helix_apt_change`, but fails without a change if apt would remove a
 # package that is not a line of ALLOWED. The plan has checked that, but the host may have changed since.
 helix_apt_change_removing() {
   helix_allowed=$1
   shift
-  helix_apt_wait
+  helix_apt_recover || return
   helix_others=$(helix_apt_removals "$@" | grep -vxF -e "$helix_allowed" || :)
   if [ -n "$helix_others" ]; then
     # shellcheck disable=SC2086  # Splitting joins the names into one line.
@@ -128,9 +138,7 @@ helix_apt_refresh() {
 }
 
 # `helix_apt_upgrade` completes an interrupted installation, and upgrades all packages.
-helix_apt_upgrade() {
-  helix_apt_run dpkg --force-confdef --force-confold --configure -a && helix_apt_change dist-upgrade
-}
+helix_apt_upgrade() { helix_apt_recover && helix_dpkg_configure && helix_apt_change dist-upgrade; }
 
 # `helix_install_packages NAME…` installs packages without their recommended ones, with any package manager.
 #
@@ -139,7 +147,7 @@ helix_install_packages() {
   helix_load_proxy
   case $(helix_package_manager) in
     apt)
-      helix_apt_change --no-install-recommends install "$@" && return
+      helix_apt_recover && helix_apt_change --no-install-recommends install "$@" && return
       # The lists may be old, and the packages may come from a source that did not fail.
       helix_apt_refresh || :
       helix_apt_change --no-install-recommends install "$@"
