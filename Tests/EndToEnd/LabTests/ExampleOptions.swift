@@ -1,3 +1,5 @@
+import TestSupport
+
 /// The ways in which a working copy differs from the example project.
 struct ExampleOptions {
   enum Endpoint {
@@ -19,6 +21,12 @@ struct ExampleOptions {
 
   /// The virtual IP of the example.
   static let virtualIP = "10.77.0.9"
+
+  /// The whole example in a long run; otherwise without the virtual IP and the manifests.
+  ///
+  /// The health checks of the virtual IP take much of a lab's processor time, and other default tests cover both.
+  static let wholeOnlyInLongRun =
+    isLongRun ? ExampleOptions() : ExampleOptions(endpoint: .loadBalancer, apps: false)
 
   /// Replaces the example's virtual IP.
   var endpoint: Endpoint?

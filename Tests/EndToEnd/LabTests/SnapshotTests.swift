@@ -11,7 +11,7 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      workingCopy = try WorkingCopy(lab, .wholeOnlyInLongRun)
       moto = try Moto(lab)
       try workingCopy.copySnapshotsToS3()
       try workingCopy.editClusterFile { text in

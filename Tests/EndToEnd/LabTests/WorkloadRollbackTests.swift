@@ -14,7 +14,7 @@ extension EndToEndTests {
 
     init() throws {
       lab = try Lab.acquire()
-      workingCopy = try WorkingCopy(lab)
+      workingCopy = try WorkingCopy(lab, .wholeOnlyInLongRun)
     }
 
     @Test("rolls back a change to an agent when the agent's pods are evicted")
