@@ -259,10 +259,10 @@ extension NodeUpgrades {
   private func release(_ node: UpgradeNode, on host: HostName) -> Step {
     let transfer: [Instruction] = hasEtcd(node) ? [.run(script: EtcdLeadership.transferScript)] : []
     let timeout: Int = scripts.plan.deadline + (node.isServer ? 120 : 600)
+    let wait: Wait = scripts.untilRestarted(node.name, on: host, within: timeout)
     return Step(
       stepID(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",
-      on: node.isServer ? host : plan.apiServer,
-      transfer + upgrade(node, until: scripts.untilRestarted(node.name, within: timeout)),
+      on: node.isServer ? host : plan.apiServer, transfer + upgrade(node, until: wait),
       quorumCost: node.isServer ? .voter(host) : nil)
   }
 

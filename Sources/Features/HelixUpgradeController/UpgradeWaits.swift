@@ -37,15 +37,12 @@ extension UpgradeScripts {
   private static let channelPollTimeout = 1200
 
   /// Waits until a node reports the target version.
-  ///
-  /// The wait also ends if the script `alternative` exits with 0.
-  func untilUpgraded(_ node: String, within timeout: Int, or alternative: Script = "") -> Wait {
+  func untilUpgraded(_ node: String, within timeout: Int) -> Wait {
     Wait(
       "\(node) runs \(targetDescription)",
       script: renderScript(
         """
         \(planLibrary)
-        \(alternative)
         helix_read_tag
         helix_version=$(helix_kubectl get node \(shellQuoted(node)) \\
           -o jsonpath='{.status.nodeInfo.kubeletVersion}') || exit 1
@@ -58,14 +55,11 @@ extension UpgradeScripts {
 
   /// Waits until a node reports the target version, or its Job has restarted k3s with a version that may be crashing.
   ///
-  /// A server detects its own restart. For an agent, the evidence is that its kubelet has stopped posting status.
-  func untilRestarted(_ node: String, within timeout: Int) -> Wait {
-    let isSilent: Script = """
-      [ "$(helix_kubectl get node \(shellQuoted(node)) \\
-        -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}')" != Unknown ] || exit 0
-      """
-    return untilUpgraded(
-      node, within: timeout, or: plan.role == .server ? JobUpgrade.exitIfRestarted : isSilent)
+  /// Only the node's host can detect that restart: a crashing kubelet may renew its lease, and never post a status.
+  func untilRestarted(_ node: String, on host: HostName, within timeout: Int) -> Wait {
+    var wait: Wait = untilUpgraded(node, within: timeout)
+    wait.alternative = Wait.Alternative(host: host, script: JobUpgrade.restartCheck)
+    return wait
   }
 
   /// Waits until the controller has finished upgrading a node.

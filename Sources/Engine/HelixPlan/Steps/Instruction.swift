@@ -290,6 +290,17 @@ package struct FileReplica: Hashable, Sendable, Codable {
 
 /// A condition that is polled on a host until it holds or times out.
 package struct Wait: Hashable, Sendable, Codable {
+  /// A check on any host that also ends the wait if it exits with 0; that host may be unreachable.
+  package struct Alternative: Hashable, Sendable, Codable {
+    package var host: HostName
+    package var script: String
+
+    package init(host: HostName, script: String) {
+      self.host = host
+      self.script = script
+    }
+  }
+
   /// The condition for display: `master-2 is a voter`.
   package var condition: String
   /// A POSIX shell script that exits with 0 when the condition holds.
@@ -312,6 +323,7 @@ package struct Wait: Hashable, Sendable, Codable {
   package var remedy: Remedy?
   /// Fixes that replace those of the diagnosis, by the pattern of the known error.
   package var knownRemedies: [String: Remedy]?
+  package var alternative: Alternative?
 
   package init(
     _ condition: String, script: String, timeout: Int, interval: Int = 1,

@@ -8,7 +8,7 @@ struct InstructionRunner: Sendable {
   let events: any EventSink
   let step: Step
   let instruction: Instruction
-  let host: HostName
+  private(set) var host: HostName
   /// The step's deadline on the run's clock.
   let deadline: Duration
   /// Returns the redactor for progress notes; `StepRunner` redacts thrown diagnostics.
@@ -25,6 +25,13 @@ struct InstructionRunner: Sendable {
   ///
   /// Other users may have no access to the login user's home directory.
   private var scriptPrologue: String { step.user == nil ? fenceCheckScript : "cd /\n" }
+
+  /// Returns a runner for the part of the instruction that runs on another host.
+  func on(_ other: HostName) -> InstructionRunner {
+    var runner: InstructionRunner = self
+    runner.host = other
+    return runner
+  }
 
   /// Checks the fencing token in a separate command, because only root can access the file that stores it.
   private func checkFenceAsRoot() async throws {

@@ -56,9 +56,7 @@ extension InstructionRunner {
   private func runOnDestination(
     _ action: [String], of replica: FileReplica, input: CommandInput = .nothing
   ) async throws {
-    let receiver = InstructionRunner(
-      context: context, learnedValues: learnedValues, events: events, step: step,
-      instruction: instruction, host: replica.destination, deadline: deadline)
+    let receiver: InstructionRunner = on(replica.destination)
     try await receiver.execute(
       .inline(
         receiver.fenceCheckScript + renderScript(.replicaFile), [replica.directory] + action,

@@ -24,6 +24,7 @@ extension InstructionRunner {
     var shownOutput: [String] = []
     var nextOutputTime = start
     while true {
+      if await isAlternativeMet(wait, until: end) { return }
       do {
         if wait.isOnNewConnection == true { await context.shells.disconnect(host) }
         last = try await runCheck(wait.script, until: end)
@@ -84,6 +85,11 @@ extension InstructionRunner {
     // An apply is unsafe while a restore is unfinished.
     let remedy = context.render(error.remedy(on: host).replacing(.apply, with: .resume))
     await note("possible cause: \(error.cause); fix: \(remedy.text)")
+  }
+
+  private func isAlternativeMet(_ wait: Wait, until end: Duration) async -> Bool {
+    guard let alternative = wait.alternative else { return false }
+    return (try? await on(alternative.host).runCheck(alternative.script, until: end))?.status == 0
   }
 
   private func runCheck(_ script: String, until end: Duration) async throws -> CommandOutput {

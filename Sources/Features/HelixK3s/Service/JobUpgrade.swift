@@ -25,8 +25,8 @@ package struct JobUpgrade {
     }, summary: { $0.map { "upgrade from \($0.previousVersion) not verified" } ?? "none" })
 
   /// A script that exits with 0 once a Job has restarted k3s, even if k3s then crashes.
-  package static let exitIfRestarted: Script =
-    "\(ScriptLibrary.jobRestart)\n! helix_job_has_restarted || exit 0"
+  package static let restartCheck: String = renderScript(
+    "\(ScriptLibrary.jobRestart)\nhelix_job_has_restarted")
 
   /// Deletes the Job of an interrupted upgrade, which would retry once a rollback has started the server.
   ///

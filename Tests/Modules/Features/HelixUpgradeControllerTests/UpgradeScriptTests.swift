@@ -1,5 +1,6 @@
 import Foundation
 import HelixCluster
+import HelixK3s
 import HelixModel
 import HelixPlan
 @testable import HelixRollout
@@ -147,13 +148,12 @@ struct UpgradeScriptTests {
     #expect(calls.contains("uncordon worker-1") == uncordons, "\(calls)")
   }
 
-  @Test(
-    "stops waiting for the version of an agent that no longer posts its status",
-    arguments: [("Unknown", true), ("True", false), ("v1.29.15+k3s1", true)])
-  func detectsCrashedAgent(answer: String, isOver: Bool) throws {
-    try stubKubectl(node: answer)
-    let wait = try scripts(.agent).untilRestarted("worker-1", within: 1)
-    #expect((try host.run(.wait(wait)).status == 0) == isOver)
+  @Test("asks an agent's own host whether the Job has restarted k3s")
+  func detectsCrashedAgent() throws {
+    try stubKubectl(node: "v1.29.4+k3s1")
+    let wait = try scripts(.agent).untilRestarted("worker-1", on: "agent-host", within: 1)
+    #expect(try host.run(.wait(wait)).status == 1)
+    #expect(wait.alternative == .init(host: "agent-host", script: JobUpgrade.restartCheck))
   }
 
   @Test("deletes a server's failed Job before retrying the server's upgrade")

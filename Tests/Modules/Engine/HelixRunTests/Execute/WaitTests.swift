@@ -200,6 +200,18 @@ struct WaitTests {
     #expect(error?.remedy == "fix web-2")
   }
 
+  @Test("an alternative on another host ends the wait, even after that host was unreachable")
+  func alternative() async throws {
+    let shells = [
+      ScriptedShell("web-1", [("is-ready;", respondInOrder([notReady]))]),
+      ScriptedShell("web-2", [("has-restarted;", respondInOrder([nil, notReady, ready]))]),
+    ]
+    var wait = Wait("web-2 is ready", script: "is-ready;", timeout: 600, interval: 2)
+    wait.alternative = Wait.Alternative(host: "web-2", script: "has-restarted;")
+    try await TestRun(shells: shells, clock: clock).perform(.wait(wait))
+    #expect(clock.now == .seconds(4))
+  }
+
   @Test("keeps waiting if a fatal error does not persist")
   func fatalOnce() async throws {
     let fatal = CommandOutput(status: 0, output: "token mismatch\n")

@@ -70,6 +70,21 @@ struct JobUpgradeTests {
     #expect(record?.version == K3sVersion(Self.newVersion))
   }
 
+  @Test("reports a restart only once k3s has started after the Job has replaced the binary")
+  func detectsRestart() throws {
+    func hasRestarted(startedIn year: Int) throws -> Bool {
+      try scenario.host.program(
+        "systemctl", "echo 'ExecMainStartTimestamp=Mon \(year)-01-05 12:00:00 UTC'")
+      return try scenario.host.run(script: JobUpgrade.restartCheck).status == 0
+    }
+    try prepare()
+    #expect(try !hasRestarted(startedIn: 2037))
+    _ = try scenario.host.apply("touch -d 2020-01-05 /var/lib/helix-infra/k3s-upgrade")
+    try runJob(leaving: RestartScenario.readyPod)
+    #expect(try !hasRestarted(startedIn: 2020))
+    #expect(try hasRestarted(startedIn: 2037))
+  }
+
   @Test("does not roll back the server that converts etcd's data")
   func pointOfNoReturn() throws {
     try prepare(canRollBack: false)
