@@ -96,12 +96,13 @@ helix_apt_change() {
 
 helix_dpkg_configure() { helix_apt_run dpkg --force-confdef --force-confold --configure -a; }
 
-# `helix_apt_recover` completes an installation that a crash has interrupted, because apt refuses every change while
-# dpkg's journal has an entry (apt-pkg/deb/debsystem.cc, `CheckUpdates`).
+# `helix_apt_recover` replays dpkg's journal after a crash, because apt refuses every change while it has an entry
+# (apt-pkg/deb/debsystem.cc, `CheckUpdates`). This configures the unpacked packages, as any change by apt would. dpkg
+# empties the journal even if a package fails, and the next apt-get then repairs or reports that package.
 helix_apt_recover() {
   helix_apt_wait
   set -- "${helix_dpkg_status%/*}/updates/"[0-9]*
-  [ ! -e "$1" ] || helix_dpkg_configure || helix_apt_change --fix-broken --no-remove --no-install-recommends install
+  [ ! -e "$1" ] || helix_dpkg_configure || :
 }
 
 # `helix_apt_change_removing ALLOWED ARGUMENT…` is `helix_apt_change`, but fails without a change if apt would remove a
@@ -109,7 +110,7 @@ helix_apt_recover() {
 helix_apt_change_removing() {
   helix_allowed=$1
   shift
-  helix_apt_recover || return
+  helix_apt_wait
   helix_others=$(helix_apt_removals "$@" | grep -vxF -e "$helix_allowed" || :)
   if [ -n "$helix_others" ]; then
     # shellcheck disable=SC2086  # Splitting joins the names into one line.
@@ -117,6 +118,7 @@ helix_apt_change_removing() {
     echo "if they can be removed, add an earlier task that names them with state: absent" >&2
     return 1
   fi
+  helix_apt_recover
   helix_apt_change "$@"
 }
 
@@ -138,7 +140,7 @@ helix_apt_refresh() {
 }
 
 # `helix_apt_upgrade` completes an interrupted installation, and upgrades all packages.
-helix_apt_upgrade() { helix_apt_recover && helix_dpkg_configure && helix_apt_change dist-upgrade; }
+helix_apt_upgrade() { helix_dpkg_configure && helix_apt_change dist-upgrade; }
 
 # `helix_install_packages NAME…` installs packages without their recommended ones, with any package manager.
 #
@@ -147,9 +149,12 @@ helix_install_packages() {
   helix_load_proxy
   case $(helix_package_manager) in
     apt)
-      helix_apt_recover && helix_apt_change --no-install-recommends install "$@" && return
+      helix_apt_recover
+      helix_apt_change --no-install-recommends install "$@" && return
       # The lists may be old, and the packages may come from a source that did not fail.
       helix_apt_refresh || :
+      # An interrupted attempt may have unpacked a package without its dependencies.
+      helix_apt_change --no-install-recommends --no-remove --fix-broken install || :
       helix_apt_change --no-install-recommends install "$@"
       ;;
     dnf) dnf install -y --setopt=install_weak_deps=False "$@" ;;

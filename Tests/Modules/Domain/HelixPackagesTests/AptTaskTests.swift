@@ -28,18 +28,12 @@ struct AptTaskTests {
     #expect(unpack.hasPrefix("noninteractive 1 --force-confdef --force-confold "))
   }
 
-  @Test(
-    "completes an installation that a crash has interrupted",
-    arguments: ["repository/lib_1.deb repository/aa_1.deb", "repository/aa_1.deb"])
-  func interruptedInstallation(unpacked: String) throws {
-    let host = try ShellHost.withApt(
-      """
-      publish lib 1; publish aa 1 'Depends: lib'; publish bb 1; \(Self.refreshCommand)
-      dpkg --unpack \(unpacked); cp var/lib/dpkg/status var/lib/dpkg/updates/0001
-      """)
-    try #require(try host.apply("apt-get -y install bb").all.contains("dpkg was interrupted"))
+  @Test("completes an installation that a crash has interrupted")
+  func interruptedInstallation() throws {
+    let host = try ShellHost.withApt("publish aa 1; publish bb 1; \(Self.refreshCommand)")
+    try host.interruptInstallation(of: "aa")
     try host.converge(["name": .text("bb")])
-    #expect(try host.packages() == ["aa=1", "bb=1", "lib=1"])
+    #expect(try host.packages() == ["aa=1", "bb=1"])
   }
 
   @Test("only a virtual package counts as installed when another package provides it")

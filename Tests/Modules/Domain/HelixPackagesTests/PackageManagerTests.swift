@@ -59,6 +59,14 @@ struct PackageManagerTests {
     #expect(try host.packages() == ["aa=1"])
   }
 
+  @Test("a built-in role completes an interrupted installation that lacks a dependency")
+  func interruptedBeforeDependency() throws {
+    let host = try ShellHost.withApt("publish lib 1; publish aa 1 'Depends: lib'")
+    try host.interruptInstallation(of: "aa")
+    try host.output(of: renderScript("\(ScriptLibrary.packageChange)\nhelix_install_packages aa"))
+    #expect(try host.packages() == ["aa=1", "lib=1"])
+  }
+
   @Test("retries an apt command if another process acquires the apt lock first")
   func retriesAfterLockRace() throws {
     let host = try ShellHost.withApt("true")

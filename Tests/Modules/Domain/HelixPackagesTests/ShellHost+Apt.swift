@@ -67,6 +67,14 @@ extension ShellHost {
       .split(separator: "\n").map { $0.replacingOccurrences(of: " installed", with: "") }
   }
 
+  /// Leaves version 1 of a package unpacked and an entry in dpkg's journal, as a power cut does.
+  func interruptInstallation(of name: String) throws {
+    try output(
+      of: "dpkg --unpack repository/\(name)_1.deb; cp var/lib/dpkg/status var/lib/dpkg/updates/0001"
+    )
+    try #require(try apply("apt-get -y install \(name)").all.contains("dpkg was interrupted"))
+  }
+
   /// Plans consecutive `apt` tasks.
   func plan(apt tasks: [[String: Value]]) throws -> Plan {
     try plan(calls: tasks.map { TaskCall("apt", values: $0) })

@@ -437,6 +437,19 @@ struct VirtualIPTests {
     #expect(try host.calls.joined() == call ?? "")
   }
 
+  @Test("a keepalived that dpkg has only unpacked does not count as installed")
+  func unpackedKeepalived() throws {
+    let host = try ShellHost.withSystemd()
+    for name in ["keepalived", "curl"] { try host.root.program("#!/bin/sh", "bin/\(name)") }
+    try host.root.program(
+      "#!/bin/sh\ncase $* in *keepalived) echo unpacked ;; *) echo installed ;; esac",
+      "bin/dpkg-query")
+    let step = try #require(try plan([:]).graph.steps.first { $0.id.name == "keepalived" })
+    guard case .run(let script) = step.instructions[0] else { throw Diagnostic("no script") }
+    let result = try host.apply("PATH=$PWD/bin\n" + script)
+    #expect(result.status == 1 && result.all.contains("cannot install keepalived:"))
+  }
+
   /// Returns the planned keepalived.conf of each server.
   private func keepalivedConfigs(_ plan: Plan) throws -> [HostName: String] {
     try writtenFiles("keepalived.conf", plan)
