@@ -37,12 +37,15 @@ extension UpgradeScripts {
   private static let channelPollTimeout = 1200
 
   /// Waits until a node reports the target version.
-  func untilUpgraded(_ node: String, within timeout: Int) -> Wait {
+  ///
+  /// The wait also ends if the script `shortcut` exits with 0.
+  func untilUpgraded(_ node: String, within timeout: Int, or shortcut: Script = "") -> Wait {
     Wait(
       "\(node) runs \(targetDescription)",
       script: renderScript(
         """
         \(planLibrary)
+        \(shortcut)
         helix_read_tag
         helix_version=$(helix_kubectl get node \(shellQuoted(node)) \\
           -o jsonpath='{.status.nodeInfo.kubeletVersion}') || exit 1
@@ -56,8 +59,14 @@ extension UpgradeScripts {
   /// Waits until a node reports the target version, or its Job has restarted k3s with a version that may be crashing.
   ///
   /// Only the node's host can detect that restart: a crashing kubelet may renew its lease, and never post a status.
+  /// The wait for an agent also ends when its kubelet is unreachable, because k3s or the host may be frozen.
   func untilRestarted(_ node: String, on host: HostName, within timeout: Int) -> Wait {
-    var wait: Wait = untilUpgraded(node, within: timeout)
+    let isUnreachable: Script = """
+      [ "$(helix_kubectl get node \(shellQuoted(node)) \\
+        -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}')" != Unknown ] || exit 0
+      """
+    var wait: Wait = untilUpgraded(
+      node, within: timeout, or: plan.role == .server ? "" : isUnreachable)
     wait.alternative = Wait.Alternative(host: host, script: JobUpgrade.restartCheck)
     return wait
   }

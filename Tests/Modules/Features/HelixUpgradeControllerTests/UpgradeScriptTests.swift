@@ -148,11 +148,13 @@ struct UpgradeScriptTests {
     #expect(calls.contains("uncordon worker-1") == uncordons, "\(calls)")
   }
 
-  @Test("asks an agent's own host whether the Job has restarted k3s")
-  func detectsCrashedAgent() throws {
-    try stubKubectl(node: "v1.29.4+k3s1")
+  @Test(
+    "stops waiting for the version of an agent that is unreachable, or whose host reports the restart",
+    arguments: [("Unknown", true), ("True", false), ("v1.29.15+k3s1", true)])
+  func detectsCrashedAgent(answer: String, isOver: Bool) throws {
+    try stubKubectl(node: answer)
     let wait = try scripts(.agent).untilRestarted("worker-1", on: "agent-host", within: 1)
-    #expect(try host.run(.wait(wait)).status == 1)
+    #expect((try host.run(.wait(wait)).status == 0) == isOver)
     #expect(wait.alternative == .init(host: "agent-host", script: JobUpgrade.restartCheck))
   }
 
