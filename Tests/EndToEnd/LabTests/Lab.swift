@@ -23,9 +23,7 @@ final class Lab {
   static let token = "canary0f00d5ecre7of-the-labs"
   static let agentToken = "canary0a9e27-of-the-agents"
   static let rootFolder = repository.appendingPathComponent(".build/lab-test")
-  /// The number of labs, which matches the parallelism of scripts/test.
-  ///
-  /// More labs would overload a two-core machine.
+  /// The number of labs, which is the highest parallelism of scripts/test.
   private static let labCount = 3
 
   /// The reason why this machine cannot run a lab, or nil if it can.

@@ -9,6 +9,8 @@ results=$PWD/.build/test-results
 commit_0_1=5d12ef04ee015875b8c147380f6ac864eb55655e
 commit_0_2=ab208e9dcb93c3b508260dc94d444d377fdf0992
 commit_0_3=a90082fd0086ca11eea09c4e6df116f2e43c06aa
+# The lab tests that run at once. On two cores, the idle load of a third cluster slows all of them until k3s times out.
+lab_processes=$(($(nproc) > 2 ? 3 : 2))
 
 # Running parts and tests
 
@@ -54,7 +56,7 @@ without_upgrades() { if [ -n "${LAB_K3S_VERSION:-}" ]; then grep -v UpgradeTests
 
 lab_tests() { list_tests | grep '^LabTests' | without_upgrades | in_order lab; }
 
-# The three longest tests start at once. All others share a line, and thus a process: nearly all of them are skipped,
+# The three longest tests have a process each. All others share a line, and thus a process: nearly all of them are skipped,
 # and each process takes most of a second to start.
 default_lab_tests() {
   lab_tests | in_order default-lab |
@@ -164,7 +166,7 @@ wait_for_stand_in_tests() { wait "$stand_in" || result=1; }
 run_lab_tests() {
   has_lab && runs_module LabTests || return 0
   trap remove_labs EXIT
-  if [ "$scope" = long ]; then long_lab_tests; else default_lab_tests | tests lab 3 1; fi || result=1
+  if [ "$scope" = long ]; then long_lab_tests; else default_lab_tests | tests lab "$lab_processes" 1; fi || result=1
 }
 
 # Groups do not overlap, because some tests watch all processes of the machine.
@@ -174,7 +176,7 @@ long_lab_tests() {
   need_released released-0.2 HELIX_RELEASED_0_2_BINARY "$commit_0_2" || result=1
   need_released released-0.3 HELIX_RELEASED_0_3_BINARY "$commit_0_3" || result=1
   for name in ${group:-$(long_groups LabTests)}; do
-    lab_tests | in_group "$name" | tests "$name" 3 1 || result=1
+    lab_tests | in_group "$name" | tests "$name" "$lab_processes" 1 || result=1
   done
   return $result
 }
