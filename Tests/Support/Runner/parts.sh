@@ -69,7 +69,7 @@ lint_workflows() {
 
 lint_python_and_workflows() { ruff check --quiet && ruff format --quiet --check && install_actionlint && lint_workflows; }
 
-# These linters take minutes, so they use the time in which the build and the tests leave a core idle.
+# These linters take minutes, so they use only the time in which a core is idle.
 lint_swift_and_shell() {
   renice -n 19 -p $BASHPID >/dev/null
   swift format lint --strict --recursive Sources Plugins Tests Benchmarks Autoscaler Package.swift &&

@@ -100,6 +100,10 @@ start_background_parts() {
   beside=$!
   [ "$scope" = quick ] || part components download_components &
   components=$!
+}
+
+# The lab tests leave a core idle while they wait for their clusters. Without them, the linters start with the build.
+start_linters() {
   [ -n "$group" ] || part format lint_swift_and_shell &
   lint=$!
 }
