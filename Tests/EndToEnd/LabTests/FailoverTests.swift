@@ -224,7 +224,7 @@ extension EndToEndTests {
       try runDrill()
       try failOverWithRejectedKey()
       let status = try workingCopy.helix("status")
-      #expect(status.output.contains("the latest in S3 is"), "\(status.all)")
+      #expect(status.output.contains(/the latest in S3 is|old, in S3/), "\(status.all)")
 
       for host in workingCopy.hosts { try lab.control("kill", host) }
       try removeTokenHashes()

@@ -79,7 +79,7 @@ extension EndToEndTests {
 
       let history = try workingCopy.helix("history")
       let last = history.output.split(separator: "\n").last.map(String.init) ?? ""
-      let row = /^\d{8}T\d{6}Z  done  \d+ s +apply.*: .* \S+ on \S+$/
+      let row = /^\d{8}T\d{6}Z  done  \d+ s +etcd restore: .* \S+ on \S+$/
       #expect(last.contains(row), "\(history.all)")
       let shared = try workingCopy.helix("history", "--cluster")
       for part in ["--lost master-3", "etcd restore", String(last.prefix(16))] {
