@@ -74,7 +74,8 @@ package enum ChartRollout {
       on: TimeoutDiagnosis.KnownError.hostPlaceholder)
     let remedy: Remedy =
       "read the error with helm history, and correct the chart; then delete Helm's records of the"
-      + " failed revisions, which keeps the release's objects, and apply again: \(.all([clear, .resume]))"
+      + " failed revisions, which keeps the release's objects, and apply again; repeat this once if the"
+      + " previous chart's Job retries in between: \(.all([clear, .resume]))"
     return [abortedPattern: remedy, undeployedPattern: remedy]
   }
 
