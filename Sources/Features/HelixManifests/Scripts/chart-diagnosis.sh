@@ -3,7 +3,6 @@
 
 . rollout-state.sh
 . chart-state.sh
-. helm-releases.sh
 . pod-diagnosis.sh
 
 # shellcheck disable=SC2154  # The variables are those of rollout-state.sh and chart-state.sh.
@@ -29,16 +28,16 @@ helix_diagnose_chart() {
     echo "the Job $helix_job is not complete; read its log: kubectl -n $1 logs job/$helix_job"
     helix_diagnose_pods "$1" "$helix_job"
     # After the failed revisions are deleted, the log still has the refusal until the Job retries.
-    helix_blocking=$(helix_release_revisions "$2" | grep "^${3:+$3/}" | grep -v ' deployed$' || :)
+    helix_blocking=$(helix_undeployed_status "$2" "$3" || :)
     # The Job's log traces its commands with their `--set` values, so only the last error is printed
     # (k3s-io/klipper-helm `entry`). A container that has just restarted has the error in its previous log.
     for helix_previous in true false; do
       helix_kubectl -n "$1" logs "job/$helix_job" --tail=50 --previous=$helix_previous \
         --pod-running-timeout=1s 2>/dev/null
-    done | awk -v is_blocked="${helix_blocking:+yes}" '
+    done | awk -v blocking="$helix_blocking" '
       /^[+]/ { more = 0 }
       /^(Error: |Release status is )/ { error = ""; more = 5 }
-      /^Release status is / && !is_blocked { more = 0 }
+      /^Release status is / && blocking == "" { more = 0 }
       more-- > 0 && NF { error = error " " $0 }
       END { if (error != "") print "helm:" error }'
   fi

@@ -20,6 +20,13 @@ helix_workloads_behind() {
   done | head -n 5 | tr '\n' ' '
 }
 
+# `helix_undeployed_status NAME TARGET-NAMESPACE` prints the status of a release's newest revision, unless it is deployed.
+helix_undeployed_status() {
+  helix_releases=$(helix_release_revisions "$1") || return
+  printf '%s\n' "$helix_releases" | awk -F '[/ ]' -v target="$2" '
+    (target == "" || $1 == target) && !seen[$1]++ && $3 != "deployed" { print $3; exit }'
+}
+
 # shellcheck disable=SC2034,SC2154  # The variables are those of rollout-state.sh.
 helix_chart() {
   outdated=$deleted undeployed='' behind=''
@@ -41,11 +48,7 @@ helix_chart() {
   fi
   [ "$complete" = True ] || return 0
   # The release of a chart that was handed over has no Job, and belongs to its new manager.
-  if [ -n "$helix_object" ]; then
-    helix_releases=$(helix_release_revisions "$2") || exit 1
-    undeployed=$(printf '%s\n' "$helix_releases" | awk -F '[/ ]' -v target="$3" '
-      (target == "" || $1 == target) && !seen[$1]++ && $3 != "deployed" { print $3; exit }')
-  fi
+  [ -z "$helix_object" ] || undeployed=$(helix_undeployed_status "$2" "$3") || exit 1
   if [ -n "$undeployed" ]; then
     complete='' reason="complete, but the Helm release is $undeployed"
   else
