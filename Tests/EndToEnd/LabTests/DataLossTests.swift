@@ -107,10 +107,6 @@ extension EndToEndTests {
         """, to: "apps/db.yaml")
     }
 
-    private func followFix(of result: ProcessResult) throws -> ProcessResult {
-      try workingCopy.follow(adviceOf: result, in: "status=failed", adding: "--auto-approve")
-    }
-
     @Test("a failed install or upgrade of a chart keeps its claim, and so does the printed fix")
     func failedChart() throws {
       var claims: Set<String> = []
@@ -123,9 +119,8 @@ extension EndToEndTests {
         try writeChart(replicas: replicas)
         // The second round starts as a repeated fix does: the chart is applied, but a failed revision blocks it.
         if replicas == 2 { try #require(try applyChart(replicas: replicas).status != 0) }
-        var fixed = try followFix(of: failed)
-        // As the fix states, the Job of the previous chart can retry between its two commands.
-        if replicas == 1, fixed.status != 0 { fixed = try followFix(of: fixed) }
+        let fixed = try workingCopy.follow(
+          adviceOf: failed, in: "status=failed", adding: "--auto-approve")
         try #require(fixed.status == 0, "\(failed.all)\(fixed.all)")
         #expect(
           try workingCopy.kubectl("get deployment db -o jsonpath={.status.readyReplicas}")
