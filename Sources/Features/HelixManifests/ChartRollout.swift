@@ -51,36 +51,10 @@ package enum ChartRollout {
     (job.apiVersion, job.kind, job.name) = ("batch/v1", "Job", jobName(of: manifest))
     let namespace = manifest.namespace ?? "default"
     let target = targetNamespace(of: manifest)
-    var rollout = ObjectRollout(
+    return ObjectRollout(
       check: .chart, subject: job,
       chartArguments: [namespace, manifest.name, target ?? "", replacesJob ? "replaced" : ""])
-    rollout.remedies = target.map { failedReleaseRemedies(of: manifest, in: $0) }
-    return rollout
   }
-
-  /// Returns the fix for a release that has failed under `failurePolicy: abort`, by the pattern of the known error.
-  ///
-  /// The Job does nothing while the newest revision has failed, and a failed first install has no revision to roll back
-  /// to. Without the records of the failed revisions, the Job upgrades the deployed revision, or installs the chart
-  /// again and adopts its objects (k3s-io/klipper-helm `entry`; helm pkg/action/validate.go). An uninstall would delete
-  /// the release's claims.
-  private static func failedReleaseRemedies(of chart: ManifestObject, in namespace: String)
-    -> [String: Remedy]
-  {
-    let driver: String = chart.body["spec"]?.mapping?["driver"]?.text ?? "secret"
-    let clear = FixCommand.kubectl(
-      "-n \(shellQuoted(namespace)) delete \(shellQuoted(driver)) -l"
-        + " \(shellQuoted("owner=helm,name=\(chart.name),status=failed"))",
-      on: TimeoutDiagnosis.KnownError.hostPlaceholder)
-    let remedy: Remedy =
-      "read the error with helm history, and correct the chart; then delete Helm's records of the"
-      + " failed revisions, which keeps the release's objects, and apply again; repeat this once if the"
-      + " previous chart's Job retries in between: \(.all([clear, .resume]))"
-    return [abortedPattern: remedy, undeployedPattern: remedy]
-  }
-
-  private static let abortedPattern = "waiting for operator intervention"
-  private static let undeployedPattern = "completed without deploying the release"
 
   static func jobName(of chart: ManifestObject) -> String { "helm-install-\(chart.name)" }
 
@@ -107,6 +81,11 @@ extension ChartRollout {
     helix_diagnose_chart "$@"
     """)
 
+  private static let retry: Remedy =
+    "read the error with helm history, correct the chart, and run \(.resume), which retries a failed"
+    + " release and keeps its objects; for a pending release, or a chart that is not in the manifests,"
+    + " run helm rollback first"
+
   private static let knownErrors = [
     TimeoutDiagnosis.KnownError(
       "has not been created for the current chart",
@@ -118,16 +97,12 @@ extension ChartRollout {
       cause: "k3s's helm-controller has not resumed the chart's Job",
       remedy: "delete the Job, which helm-controller then creates again"),
     TimeoutDiagnosis.KnownError(
-      undeployedPattern,
-      cause: "the last Helm operation on the release did not succeed",
-      remedy: "read the error with helm history and run helm rollback, because the next Job may"
-        + " uninstall a failed release; then correct the chart and run \(.resume)"),
+      "completed without deploying the release",
+      cause: "the last Helm operation on the release did not succeed", remedy: retry),
     TimeoutDiagnosis.KnownError(
-      abortedPattern,
+      "waiting for operator intervention",
       cause: "the Helm release has failed, and failurePolicy: abort prevents another attempt",
-      remedy:
-        "read the error with helm history, correct the chart, and run helm rollback or helm upgrade",
-      fatal: true),
+      remedy: retry, fatal: true),
     TimeoutDiagnosis.KnownError(
       "values don't meet the specifications", cause: "Helm rejected the chart's values",
       remedy: "correct the values listed in the error", fatal: true),

@@ -97,6 +97,9 @@ extension ClusterObject {
     }
     let rollout =
       options.waitsUntilReady ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
+    if waitsAgain, rollout?.check == .chart {
+      instructions.append(FailedRelease.restartJob(of: manifest))
+    }
     let until = rollout.map { " and wait until it \($0.check.awaitedState)" } ?? ""
     let waiting = rollout?.instructions(title, within: timeout, resuming: waitsAgain) ?? []
     instructions += waiting

@@ -146,6 +146,9 @@ package struct ClusterObject: Resource {
       if change.fields.contains(where: { $0.name.hasPrefix("spec.") }) {
         try applyConfigFirst(in: &change, &facts, on: host)
       }
+      if change.action == .update, try releaseStatus(&facts, on: host) == "failed" {
+        FailedRelease.addRetry(of: manifest, to: &change)
+      }
       change.warnings += warnings(facts.observation.answer(fact.request.id, on: host))
       return .change(change)
     }
@@ -158,7 +161,7 @@ package struct ClusterObject: Resource {
     if let expiringJob, let outcome = try compare(expiringJob, state, &facts, on: host) {
       return outcome
     }
-    let release: String? = try undeployedRelease(&facts, on: host)
+    let release: String? = try releaseStatus(&facts, on: host).map { "the Helm release is \($0)" }
     switch state {
     case .absent(let missing): return .change(creationChange(missing, on: host))
     case .same(let unfinished): return planUnchangedObject(unfinished ?? release, on: host)
@@ -180,13 +183,13 @@ package struct ClusterObject: Resource {
     }
   }
 
-  /// Describes the release of a HelmChart, unless it is deployed.
-  private func undeployedRelease(_ facts: inout FactReader, on host: HostName) throws(Diagnostic)
+  /// Returns the status of a HelmChart's release, unless it is deployed.
+  private func releaseStatus(_ facts: inout FactReader, on host: HostName) throws(Diagnostic)
     -> String?
   {
     guard rollout?.check == .chart else { return nil }
     let releases: HelmReleases = try facts.read(HelmReleases.fact, on: host)
-    return releases.undeployedStatus(of: manifest).map { "the Helm release is \($0)" }
+    return releases.undeployedStatus(of: manifest)
   }
 
   /// Compares a Job that has a TTL; returns nil if the regular comparison applies.

@@ -61,8 +61,6 @@ package struct ObjectRollout {
   let subject: ManifestObject
   /// The arguments of `helix_chart`; empty unless the object is a chart.
   var chartArguments: [String] = []
-  /// The `Wait.knownRemedies` of a chart.
-  var remedies: [String: Remedy]?
   /// The resource type of a readiness check's subject.
   var resourceType: String?
   /// The phase that a readiness check belongs to.
@@ -77,13 +75,12 @@ package struct ObjectRollout {
   ) -> [Instruction] {
     let endsOnFailure = check.detectsFailure && !(resuming && check.canRecover)
     let reading = stateLibrary
-    var wait = Wait(
+    let wait = Wait(
       "\(title) \(check.awaitedState)",
       script: renderScript(
         .awaitObjectRollout(
           endsOnFailure: endsOnFailure, arguments: chartArguments, readRollout: reading)),
       timeout: timeout, interval: 2, diagnosis: diagnosis?.name, of: diagnosis?.subject ?? [])
-    wait.knownRemedies = remedies
     guard endsOnFailure else { return [.wait(wait)] }
     let verification = renderScript(
       .verifyObjectRollout(arguments: chartArguments, readRollout: reading))

@@ -87,11 +87,6 @@ extension EndToEndTests {
     }
 
     private func applyChart(replicas: Int) throws -> ProcessResult {
-      try writeChart(replicas: replicas)
-      return try workingCopy.helix("apply", Self.playbook, "--auto-approve")
-    }
-
-    private func writeChart(replicas: Int) throws {
       try workingCopy.write(
         """
         apiVersion: helm.cattle.io/v1
@@ -105,9 +100,10 @@ extension EndToEndTests {
           valuesContent: "{ claim: true, replicas: \(replicas) }"
 
         """, to: "apps/db.yaml")
+      return try workingCopy.helix("apply", Self.playbook, "--auto-approve")
     }
 
-    @Test("a failed install or upgrade of a chart keeps its claim, and so does the printed fix")
+    @Test("a failed install or upgrade of a chart keeps its claim, and so does the retry")
     func failedChart() throws {
       var claims: Set<String> = []
       for replicas in [1, 2] {
@@ -116,11 +112,14 @@ extension EndToEndTests {
           failed.status != 0 && failed.errors.contains("failurePolicy: abort"), "\(failed.all)")
         claims.insert(try workingCopy.kubectl("get pvc db -o jsonpath={.metadata.uid}"))
 
-        try writeChart(replicas: replicas)
-        // The second round starts as a repeated fix does: the chart is applied, but a failed revision blocks it.
-        if replicas == 2 { try #require(try applyChart(replicas: replicas).status != 0) }
-        let fixed = try workingCopy.follow(
-          adviceOf: failed, in: "status=failed", adding: "--auto-approve")
+        // Without a correction, the release is retried, and fails again.
+        if replicas == 2 {
+          let again = try applyChart(replicas: -1)
+          try #require(
+            again.output.contains("retried") && again.errors.contains("failurePolicy: abort"),
+            "\(again.all)")
+        }
+        let fixed = try applyChart(replicas: replicas)
         try #require(fixed.status == 0, "\(failed.all)\(fixed.all)")
         #expect(
           try workingCopy.kubectl("get deployment db -o jsonpath={.status.readyReplicas}")

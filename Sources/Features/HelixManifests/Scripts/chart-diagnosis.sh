@@ -27,17 +27,14 @@ helix_diagnose_chart() {
   else
     echo "the Job $helix_job is not complete; read its log: kubectl -n $1 logs job/$helix_job"
     helix_diagnose_pods "$1" "$helix_job"
-    # After the failed revisions are deleted, the log still has the refusal until the Job retries.
-    helix_blocking=$(helix_undeployed_status "$2" "$3" || :)
     # The Job's log traces its commands with their `--set` values, so only the last error is printed
     # (k3s-io/klipper-helm `entry`). A container that has just restarted has the error in its previous log.
     for helix_previous in true false; do
       helix_kubectl -n "$1" logs "job/$helix_job" --tail=50 --previous=$helix_previous \
         --pod-running-timeout=1s 2>/dev/null
-    done | awk -v blocking="$helix_blocking" '
+    done | awk '
       /^[+]/ { more = 0 }
       /^(Error: |Release status is )/ { error = ""; more = 5 }
-      /^Release status is / && blocking == "" { more = 0 }
       more-- > 0 && NF { error = error " " $0 }
       END { if (error != "") print "helm:" error }'
   fi

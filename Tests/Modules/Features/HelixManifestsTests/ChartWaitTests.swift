@@ -90,7 +90,6 @@ struct ChartWaitTests {
   func waitsWhileJobRetries(error: String, isFatal: Bool) throws {
     try cluster.state(["created": Self.applyTime])
     try cluster.answer("restarts", "3")
-    try cluster.answer("revisions", "shop secret/v1 1 web failed")
     try cluster.answer("pods", "helm-install-web-x7k2p\t CrashLoopBackOff\t ")
     try cluster.answer("log", "+ helm_v3 install --set-string password=hunter2", error, "+ exit")
     #expect(try cluster.outcome(of: updateInstructions()).state == "waiting")
@@ -100,16 +99,6 @@ struct ChartWaitTests {
     #expect(evidence.contains("kubectl -n shop logs job/helm-install-web"))
     #expect(diagnosis.finding?.knownError.cause.contains("Helm") == true)
     #expect(diagnosis.finding?.knownError.isFatal == isFatal)
-  }
-
-  @Test(
-    "waits for the Job's next attempt once the failed revisions are deleted",
-    arguments: ["", "shop secret/v1 1 web deployed", "other secret/v1 1 web failed"])
-  func ignoresOutdatedRefusal(revisions: String) throws {
-    try cluster.state(["created": Self.applyTime])
-    try cluster.answer("revisions", revisions)
-    try cluster.answer("log", "Release status is 'failed'; waiting for operator intervention")
-    #expect(try cluster.diagnose(updateInstructions()).finding?.knownError.isFatal != true)
   }
 
   @Test("diagnoses the pods of the release once the Job is complete")

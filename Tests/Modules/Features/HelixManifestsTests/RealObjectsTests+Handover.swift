@@ -141,6 +141,46 @@ extension RealObjectsTests {
   }
 
   @Test(
+    "a failed release is retried only after its Job has stopped", .long,
+    arguments: RealAPI.versions, ["1", "2"])
+  func retriesFailedRelease(version: String, chartVersion: String) throws {
+    let api = try RealAPI(version)
+    try api.createCRD("HelmChart", "helmcharts", "helm.cattle.io")
+    func chart(_ version: String) throws -> ClusterObject {
+      try api.object(
+        Self.manifest(
+          "helm.cattle.io/v1 HelmChart", "db", #""spec":{"chart":"db","version":"\#(version)"}"#))
+    }
+    func performChanges(of chart: ClusterObject, afterEach: () throws -> Void = {}) throws {
+      for instruction in try #require(try api.plan([chart]).graph.steps.first).instructions {
+        if case .wait = instruction { return }
+        try api.perform(instruction)
+        try afterEach()
+      }
+    }
+    try performChanges(of: chart("1"))
+    let pod = #"{"restartPolicy":"OnFailure","containers":[{"name":"helm","image":"helm:1"}]}"#
+    try api.kubectl(
+      "create -f -",
+      input: Self.manifest(
+        "batch/v1 Job", "helm-install-db", #""spec":{"template":{"spec":\#(pod)}}"#))
+    for (number, status) in [(1, "deployed"), (2, "failed")] {
+      try api.kubectl("create secret generic v\(number)")
+      try api.kubectl(
+        "label secret v\(number) owner=helm name=db version=\(number) status=\(status)")
+    }
+    try #require(try pollBlocking { try !api.kubectl("get pods -o name").isEmpty })
+
+    try performChanges(of: chart(chartVersion)) {
+      let remaining = try api.kubectl("get pods,secrets -o name")
+      #expect(remaining == "secret/v1\n")
+    }
+    // helm-controller replaces the Job of changed content, and creates a missing one.
+    let jobs = try api.kubectl("get jobs -o 'jsonpath={.items[*].spec.suspend}'")
+    #expect(jobs == (chartVersion == "2" ? "true" : ""))
+  }
+
+  @Test(
     "a readiness check needs no Job for a chart that was handed over", .long,
     arguments: RealAPI.versions)
   func handedOverChart(version: String) throws {
