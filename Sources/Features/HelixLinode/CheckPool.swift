@@ -58,6 +58,9 @@ struct PoolCheck: Resource {
     let preparation = step(
       "token", "create a join token, on \(launch.server)", on: launch.server, launch.preparation)
     let join = launch.joinStep(resuming: pool.name, undo: [])
+    let restart: Step = step(
+      "autoscaler", "restart cluster-autoscaler, which ends its backoff", on: launch.server,
+      after: [join.id], [.run(script: PoolAutoscaler.restartScript)])
     let tests = PodNetworkTest(
       machine: machine, in: try ClusterState.read(pool.cluster, for: .apply, &facts), at: address,
       on: launch.server)
@@ -71,7 +74,7 @@ struct PoolCheck: Resource {
         ], reason: "tests the join, pod traffic and cluster DNS with an instance outside the pool",
         warnings: try pool.joinWarnings(pool.template(&facts), on: launch.server, facts),
         steps: [preparation, launch.creationStep(after: preparation.id), join]
-          + tests.steps(after: join.id)))
+          + (pool.pool.isAutoscaled ? [restart] : []) + tests.steps(after: join.id)))
   }
 
   func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {

@@ -101,7 +101,8 @@ package enum LinodePoolRole: BuiltInRole {
         host: server.host, pools: pools, token: first.spec.token.value,
         programs: inventory.autoscalers, prerequisites: api.serverServices)
     }
-    let autoscaler = PoolAutoscaler(api: api, location: first.pool.name.location)
+    let autoscaler = PoolAutoscaler(
+      api: api, pools: pools.map(\.pool), location: first.pool.name.location)
     return services + autoscaler.resources(after: services.map(\.address))
   }
 }

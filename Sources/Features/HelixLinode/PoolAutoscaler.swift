@@ -16,6 +16,7 @@ struct PoolAutoscaler {
   private static let configPath = "/etc/cluster-autoscaler"
 
   let api: ClusterAPI
+  let pools: [LinodeSpec.Pool]
   let location: SourceLocation
 
   /// Returns a resource for each object, each of which follows the previous one.
@@ -61,10 +62,39 @@ struct PoolAutoscaler {
       ("tolerations", .list(ControlPlanePods.tolerations + evictions)), ("securityContext", owner),
     ]
     objects.containerFields = [
-      ("volumeMounts", [["name": "config", "mountPath": .text(Self.configPath), "readOnly": true]])
+      (
+        "volumeMounts", [["name": "config", "mountPath": .text(Self.configPath), "readOnly": true]]
+      ),
+      ("env", [["name": "HELIX_POOLS_DIGEST", "value": .text(poolsDigest)]]),
     ]
     return objects.all
   }
+
+  /// A digest of the settings that shape the pools' nodes, so that a change restarts cluster-autoscaler.
+  ///
+  /// It models an empty pool on that pool's last node until it restarts (kubernetes/autoscaler,
+  /// processors/nodeinfosprovider/mixed_nodeinfos_processor.go). A short `--node-info-cache-expire-time` would also
+  /// discard correct models, and repeatedly buy a machine for a pod that fits only the template.
+  private var poolsDigest: String {
+    let agents: [String] =
+      [api.cluster.agentSettings.hidingCredentials.displayText]
+      + api.cluster.files(of: .agent).map(\.content.displayText)
+    let shapes: [[String]] = pools.map { (pool: LinodeSpec.Pool) -> [String] in
+      let machine: [String] = [pool.name, pool.type, pool.region, pool.image].map(\.value)
+      let labels: [String] = pool.labels.map { "\($0.key)=\($0.value)" }.sorted()
+      let userData: String = pool.userData?.value.displayText ?? ""
+      return machine + labels + pool.taints + pool.kubeletArguments + [userData]
+    }
+    return shortDigest((agents + shapes.joined()).joined(separator: "\0"))
+  }
+
+  /// Restarts cluster-autoscaler, which otherwise avoids a pool for up to 30 minutes after failed scale-ups
+  /// (kubernetes/autoscaler, utils/backoff/exponential_backoff.go).
+  static let restartScript: String = renderScript(
+    """
+    \(ScriptLibrary.kubectl)
+    helix_kubectl -n \(AutoscalerObjects.namespace) delete pods -l app.kubernetes.io/name=\(name) --wait=false
+    """)
 
   /// The ConfigMap that configures the externalgrpc provider.
   ///

@@ -45,6 +45,21 @@ struct PoolCheckTests {
     }
   }
 
+  @Test("restarts cluster-autoscaler after the join has resumed an autoscaled pool")
+  func endsBackoff() throws {
+    var pool: PoolPlanCase = try PoolPlanCase("check-pool burst")
+    #expect(!PoolPlanCase.stepNames(of: try pool.makePlan()).contains("autoscaler"))
+    pool.cluster.pools[0].maximum = 5
+    let steps: [Step] = try pool.makePlan(answering: Self.stopped).graph.steps
+    let restart: Step = try #require(steps.first { $0.id.name == "autoscaler" })
+    #expect(restart.after.map(\.name).contains("join"))
+    let host: ShellHost = try ShellHost()
+    try host.program("k3s", #"echo "$*""#)
+    let call: String = try host.run(restart.instructions[0]).output
+    #expect(
+      call.contains("-n kube-system delete pods -l app.kubernetes.io/name=cluster-autoscaler "))
+  }
+
   @Test("a kept machine has no expiry, and the run names its price and the command that deletes it")
   func keptMachine() throws {
     let plan = try PoolPlanCase("check-pool burst keep").makePlan()

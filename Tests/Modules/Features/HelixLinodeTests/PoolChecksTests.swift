@@ -20,6 +20,27 @@ struct PoolChecksTests {
     #expect(warns == (mode == "native"))
   }
 
+  @Test("restarts cluster-autoscaler if the nodes of a pool change, but not if its size does")
+  func autoscalerFollowsPools() throws {
+    func digest(_ line: String = "subject pool", _ change: (inout LinodeSpec.Pool) -> Void) throws
+      -> Substring
+    {
+      var pool: PoolPlanCase = try PoolPlanCase(line)
+      (pool.cluster.pools[0].minimum, pool.cluster.pools[0].maximum) = (0, 5)
+      change(&pool.cluster.pools[0])
+      let scripts: String = "\(try pool.makePlan().graph.steps.flatMap(\.instructions))"
+      return try #require(scripts.firstMatch(of: /HELIX_POOLS_DIGEST.*?([0-9a-f]{16})/)).1
+    }
+    let digests: [Substring] = [
+      try digest { _ in }, try digest { $0.type.value = "g6-standard-1" },
+      try digest { $0.labels["a"] = "b" }, try digest { $0.taints = ["a=b:NoSchedule"] },
+      try digest { $0.kubeletArguments = ["max-pods=20"] },
+      try digest("agent-config node-label a=b") { _ in },
+    ]
+    #expect(Set(digests).count == digests.count)
+    #expect(try digest { $0.maximum = 9 } == digests[0])
+  }
+
   @Test("enables a disabled firewall whose rules are up to date")
   func disabledFirewall() throws {
     let plan = try PoolPlanCase(machine, "pool-firewall disabled").makePlan()
