@@ -29,6 +29,7 @@ package struct CiliumSettings: Sendable {
     case perServiceDSR = ".data.bpf-lb-mode-annotation"
     case ipv4BigTCP = ".data.enable-ipv4-big-tcp"
     case ipv6BigTCP = ".data.enable-ipv6-big-tcp"
+    case mtu = ".data.mtu"
   }
 
   private enum AgentColumn: String, ObjectColumn {
@@ -48,6 +49,8 @@ package struct CiliumSettings: Sendable {
   /// Whether pod traffic is encrypted, which can hide the pod addresses from the network.
   package let isEncrypted: Bool
   package let usesNetkit: Bool
+  /// Whether pods get the lowest MTU of the node's interfaces (cilium/cilium pkg/mtu/manager.go).
+  package let detectsMTU: Bool
   /// The interface names and patterns of each Helm value that selects interfaces.
   package let devices: [(value: String, names: [String])]
   /// The Helm values that switch this installation to tunnel mode, separated by commas.
@@ -79,6 +82,7 @@ package struct CiliumSettings: Sendable {
     usesNativeRouting = routes && isNative
     isEncrypted = config[.wireGuard] == "true" || config[.ipsec] == "true"
     usesNetkit = config[.datapathMode].hasPrefix("netkit")
+    detectsMTU = routes && ["", "0"].contains(config[.mtu])
     devices = [
       ("devices", Self.names(config[.devices])),
       ("nodePort.directRoutingDevice", Self.names(config[.routingDevice])),

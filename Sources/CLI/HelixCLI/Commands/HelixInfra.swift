@@ -1,6 +1,7 @@
 package import ArgumentParser
 import Glibc
 package import HelixApp
+import HelixLinode
 import HelixModel
 import HelixRun
 import HelixSSH
@@ -103,5 +104,9 @@ package struct HelixInfra: AsyncParsableCommand {
 
 extension Catalogue {
   /// Every feature of helix-infra.
-  package static let all = core.addingFailover()
+  package static let all: Catalogue = {
+    var catalogue: Catalogue = core.addingFailover()
+    catalogue.roles.append(TailscaleCheckRole.self)
+    return catalogue
+  }()
 }
