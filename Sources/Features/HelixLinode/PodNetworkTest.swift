@@ -58,9 +58,12 @@ struct PodNetworkTest {
       until: "large packets pass between pods on \(machine) and \(peer)", test: "large", with: peer,
       remedy: "lower the MTU of the pod network to fit the VPN; with flannel, set flannel-iface to"
         + " the VPN's interface on the machine")
+    let kubelet: Instruction = wait(
+      until: "a pod on \(peer) reaches the kubelet of \(machine)", test: "kubelet", with: peer,
+      remedy: "metrics-server needs TCP port 10250 of the machine; allow it in the VPN's policy")
     return step(
       "traffic-\(peer)", "test pod traffic with \(peer)", after: [start],
-      [podsRun(on: peer), small, large])
+      [podsRun(on: peer), small, large, kubelet])
   }
 
   private func podsRun(on node: String) -> Instruction {

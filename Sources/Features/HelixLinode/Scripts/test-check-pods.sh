@@ -2,7 +2,7 @@
 
 machine=${machine?}
 peer=${peer?}
-# `running` for the pod on the peer, `dns`, or the file that both pods download from each other: `small` or `large`.
+# `running` for the pod on the peer, `dns`, `kubelet`, or the file that both pods download from each other: `small` or `large`.
 test=${test?}
 domain=${domain?}
 
@@ -44,6 +44,10 @@ case $test in
 dns)
   succeeds "$pod" "$peer" "timeout 8 nslookup 'kubernetes.default.svc.$domain' 2>&1 | grep -q ^Name:" ||
     fail "a pod on $peer cannot resolve kubernetes.default.svc.$domain" ;;
+kubelet)
+  address=$(pods_on "$machine" '' '-ojsonpath={.items[0].status.hostIP}') || exit
+  succeeds "$pod" "$peer" "timeout 8 nc -w 5 '$address' 10250 </dev/null >/dev/null 2>&1" ||
+    fail "a pod on $peer cannot connect to port 10250 of $address" ;;
 small | large)
   peer_pod=$pod peer_address=$address
   find_pod "$machine"
