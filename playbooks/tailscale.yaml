@@ -9,6 +9,8 @@
   vars:
     # Each node is the router for its own address. One server at a time is the router for the virtual IP.
     tailscale_routes: "{{ ansible_host }}/32{{ ',' ~ k3s.endpoint.address ~ '/32' if 'master' in group_names else '' }}"
+  roles:
+    - helix.infra.tailscale_check # changes nothing; refuses a node or a Cilium that the tasks would disrupt
   tasks:
     - name: Install curl, which downloads Tailscale
       ansible.builtin.apt:
@@ -22,7 +24,13 @@
         content: "{{ tailscale_node_key | trim }}?ephemeral=false&preauthorized=true"
         mode: "0600"
 
-    - name: Write the service that installs Tailscale and logs in
+    - name: Write the script that logs in
+      ansible.builtin.copy:
+        src: tailscale/node.sh
+        dest: /usr/local/sbin/tailscale-join
+        mode: "0755"
+
+    - name: Write the service that installs Tailscale and runs the script
       ansible.builtin.template:
         src: tailscale/tailscale-join.service.j2
         dest: /etc/systemd/system/tailscale-join.service

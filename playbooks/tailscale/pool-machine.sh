@@ -9,12 +9,20 @@ if ! command -v tailscale; then
   sh /run/install-tailscale.sh
 fi
 
-# Tailscale removes a machine that is offline for long, so each start of k3s logs in and reads the address again.
+# Tailscale removes a machine that is offline for long, so each start of k3s checks the login and reads the address again.
 mkdir -p /etc/rancher/k3s/config.yaml.d /etc/systemd/system/k3s-agent.service.d /etc/systemd/system/tailscaled.service.d
 cat >/usr/local/sbin/tailscale-join <<'END'
 #!/bin/sh -e
-tailscale up --reset --timeout=60s --auth-key=file:/etc/tailscale-key --advertise-tags=tag:k3s-pool \
-  --accept-routes --accept-dns=false
+# node.sh explains these rules for Cilium, and the netfilter mode.
+ip rule show pref 5200 | grep -q 0xf00 || ip rule add pref 5200 not fwmark 0/0xf00 lookup 52 protocol kernel
+probes='INPUT -i cilium_+ -p udp --dport 41641 -j DROP'
+iptables --wait -C $probes 2>/dev/null || iptables --wait -I $probes
+# Each "tailscale up" creates an auth key (tailscale/tailscale feature/oauthkey/oauthkey.go).
+case $(tailscale status --json --peers=false) in
+*'"BackendState": "Running"'*'"Online": true'*) ;;
+*) tailscale up --reset --timeout=60s --auth-key=file:/etc/tailscale-key --advertise-tags=tag:k3s-pool \
+  --accept-routes --accept-dns=false --netfilter-mode=off ;;
+esac
 address=$(tailscale ip -4)
 printf 'node-ip: %s\nflannel-iface: tailscale0\n' "$address" >/etc/rancher/k3s/config.yaml.d/tailscale.yaml
 END

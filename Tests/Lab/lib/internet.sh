@@ -53,9 +53,9 @@ remove_internet() {
   remove_namespace "$(internet_namespace)"
 }
 
-# prepare_for_nat NODE ROOT: installs the double of Tailscale, and makes the k3s stand-in use VXLAN.
+# prepare_for_nat NODE ROOT: installs the doubles of Tailscale and Cilium, and makes the k3s stand-in use VXLAN.
 prepare_for_nat() {
-  install -t "$2/usr/bin" "$TAILSCALE_DOUBLE"/{tailscale,tailscaled}
+  install -t "$2/usr/bin" "$TAILSCALE_DOUBLE"/{tailscale,tailscaled} "$TAILSCALE_DOUBLE/../cilium-datapath"
   install -m 0644 -t "$2/etc/systemd/system" "$TAILSCALE_DOUBLE/tailscaled.service"
   ln -s ../tailscaled.service "$2/etc/systemd/system/multi-user.target.wants/"
   touch "$2/etc/lab-vxlan"
