@@ -118,6 +118,9 @@ package struct Failover: TargetFailover {
       $0.requestedBackup = $0.restore == nil ? backup : nil
     } _: { move, sites in
       sites.outline = outline
+      if destination != .home {
+        try await home.drillDeadline(of: target).remove(with: sites.runner)
+      }
       try await move.fence(situation.unexpectedlyRunningSites(except: destination))
       try await move.run(to: destination, from: outline.origin, backup: outline.backup)
       if outline.takesFirstBackup {
@@ -132,6 +135,7 @@ package struct Failover: TargetFailover {
 
   /// Starts a temporary copy of the cluster at the target, and deletes the copy afterwards.
   package func drill() async throws {
+    try target.requireDrillIsolation()
     try await CommandRecorder().run(settings) { try await drill($0) }
   }
 
@@ -165,7 +169,9 @@ package struct Failover: TargetFailover {
     let (coverage, clusterWarnings) = try await checkActiveSite(
       target.target.restore == nil ? .leftBehind : .backup(choices.backup), situation,
       destination: target.name)
-    ui.show(.drillIsolation(target))
+    let objects = target.target.platform == .ec2 ? try? await home.objects() : nil
+    let open = objects.map { DrillIsolation(objects: $0, target: target.target).openWorkloads }
+    ui.show(.drillIsolation(target.drillIsolationSummary(open: open?.map { "\($0.name)" })))
     ui.show(.drillSnapshot(snapshot))
     ui.show(.volumes(coverage))
     ui.report((coverage?.warnings ?? []) + clusterWarnings)
@@ -179,7 +185,7 @@ package struct Failover: TargetFailover {
       $0.updateCAHash(reported: caHashes)
       $0.beginDrill(at: name)
     } _: { move, sites in
-      try await move.drill(snapshot, at: name)
+      try await home.drillDeadline(of: target).postpone { try await move.drill(snapshot, at: name) }
       restored = sites.selectedCoverage
     }
     ui.show(.drilled(target: name, RecoveryPoint(snapshot, restored, target.target), phases))

@@ -48,7 +48,8 @@ package enum FailoverNotice {
   case moved(cluster: String, to: SiteName, through: Access, Phases)
   case failedBack(cluster: String, Phases)
   case moveStopped(resume: FixCommand)
-  case drillIsolation(FailoverTarget)
+  /// The labeled lines that state what a drill isolates and what it does not.
+  case drillIsolation([(label: String, text: String)])
   case drillSnapshot(ClusterRecord.Snapshot)
   case drilled(target: SiteName, RecoveryPoint, Phases)
   case drillStopped(target: SiteName, ExitStatus, isCleanedUp: Bool)

@@ -71,15 +71,11 @@ extension EndToEndTests {
     private static let schedulerCount =
       "{ pgrep -x kube-scheduler; ss -Hltn sport = :10259; } | wc -l"
 
-    /// Saves the rows and the state of the agent's drill timer, because a drill deletes its machines.
-    private var checkScript: String {
-      """
-      \(onHostFunction)
-      case $HELIX_ADDRESS in 203.0.113.7) set -- 10.77.0.21 worker-1 ;; *) set -- "$HELIX_ADDRESS" worker-4 ;; esac
+    /// Saves the rows, because a drill deletes its machines.
+    private let checkScript = """
+      case $HELIX_ADDRESS in 203.0.113.7) set -- 10.77.0.21 ;; *) set -- "$HELIX_ADDRESS" ;; esac
       curl -fsS -m 20 -o answer "http://$1:30081/cgi-bin/ledger/rows"
-      on "$2" 'systemctl show -P ActiveState helix-drill-poweroff.timer' >timer
       """
-    }
 
     private func text(of path: String) throws -> String {
       try String(contentsOf: workingCopy.folder.appending(path: path), encoding: .utf8)
@@ -141,7 +137,6 @@ extension EndToEndTests {
     private func runDrill() throws {
       try site.failover("drill", "--auto-approve", "pilot-light")
       try expectCheckSawAllRows()
-      #expect(try text(of: "timer") == "active\n")
       let status = try site.failover("status")
       #expect(status.output.contains("drill     last passed"), "\(status.all)")
     }
@@ -159,7 +154,6 @@ extension EndToEndTests {
         #expect(try site.lab.shell(host, "test -f /etc/sysctl.d/90-k3s.conf").status == 0)
         let hasRebooted = "grep -vFf /proc/sys/kernel/random/boot_id /etc/first-boot"
         #expect(try site.lab.shell(host, hasRebooted).status == 0)
-        #expect(try site.lab.shell(host, "systemctl cat helix-drill-poweroff.timer").status != 0)
       }
     }
 

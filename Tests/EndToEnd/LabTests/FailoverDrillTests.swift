@@ -43,48 +43,41 @@ extension EndToEndTests {
       --query '\(FailoverLab.httpsSourcesQuery)' >sources
       """
 
-    /// Saves when each machine's timer last left the active state, as it does in a renewal; 0 means never.
-    private func timerScript(_ lab: Lab) -> String {
-      """
-      for host in worker-3 worker-4; do
-        '\(Lab.script)' exec $host --dir '\(lab.folder.path)' --name '\(lab.name)' -- \
-      sh -c 'systemctl show -P ActiveExitTimestampMonotonic helix-drill-poweroff.timer'
-      done >renewals
-      """
-    }
+    /// The same writer on the host network, whose rows start with 9.
+    private static let hostWriterManifest = writerManifest.replacing("writer", with: "host-writer")
+      .replacing("terminationGrace", with: "hostNetwork: true\n      terminationGrace")
+      .replacing("add?", with: "add?9")
 
     @Test(
       "a failover drill blocks an unrecognized workload from writing to the production database")
     func blocksWrites() throws {
       let site = try FailoverLab()
       let workingCopy = site.workingCopy
-      try workingCopy.write(Self.checkScript + "\n" + timerScript(site.lab), to: "check")
+      try workingCopy.write(Self.checkScript, to: "check")
       // Without `restore`, the copy has no database, which the web app needs to become ready.
       try site.declareTarget([
         "drill-egress: [10.77.0.11/32]", "quiet: [ledger/app]", "checks: [sh -e check]",
       ])
       _ = try Applications(formingClusterOf: workingCopy)
-      try site.apply([Self.writerManifest], on: "master-1")
+      try site.apply([Self.writerManifest, Self.hostWriterManifest], on: "master-1")
       let saved = try workingCopy.helix("etcd", "save", "--auto-approve")
       try #require(saved.status == 0, "\(saved.all)")
 
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
       try expectInManual(drill.output, as: "drill")
-      #expect(drill.output.contains("not isolated: pods with host networking"), "\(drill.all)")
+      #expect(drill.output.contains("not isolated: CoreDNS"), "\(drill.all)")
       #expect(drill.errors.contains("StatefulSet ledger/db: 0 of 1 pods ready"), "\(drill.all)")
       let reports = try FileManager.default.contentsOfDirectory(
         at: workingCopy.folder.appending(path: ".helix-infra/drills"),
         includingPropertiesForKeys: nil)
       let report = try String(contentsOf: try #require(reports.first), encoding: .utf8)
       #expect(report.contains("FailedScheduling"), "\(report)")
-      #expect(drill.errors.contains("install the power-off timer"), "\(drill.all)")
-      let renewals: [Int] = try String(
-        contentsOf: workingCopy.folder.appending(path: "renewals"), encoding: .utf8
-      ).components(separatedBy: "\n").compactMap { Int($0) }
-      #expect(renewals.count == 2 && !renewals.contains(0), "\(renewals)")
       let rows: [String] = try site.consumeHealthCheckOutput().components(separatedBy: "\n")
       #expect(rows.contains("2311") || rows.contains("2411"), "\(rows)")
       #expect(!rows.contains("2321") && !rows.contains("2421"), "\(rows)")
+      #expect(rows.contains { $0.hasPrefix("9") }, "\(rows)")
+      #expect(!rows.contains { $0.hasPrefix("923") || $0.hasPrefix("924") }, "\(rows)")
+      #expect(try site.runSchedules(afterMinutes: 600) == "")
       let sources = try String(
         contentsOf: workingCopy.folder.appending(path: "sources"), encoding: .utf8)
       #expect(sources == "10.77.0.0/24\n")
@@ -92,6 +85,32 @@ extension EndToEndTests {
       #expect(status.output.contains("drill     last passed"), "\(status.all)")
       #expect(!status.all.contains("does not match aws.yaml"), "\(status.all)")
       try expectReportOfFailedDrill(at: site)
+      site.expectNoDeniedRequest()
+    }
+
+    @Test("the deadline of a killed drill does not stop the failover that follows it")
+    func failoverAfterKilledDrill() throws {
+      let site = try FailoverLab()
+      try site.declareTarget([])
+      try site.workingCopy.formCluster()
+      try site.workingCopy.helix.require("etcd", "save", "--auto-approve")
+      let drill = try site.start(
+        helixInfra, ["failover", "drill", "--auto-approve", "pilot-light"])
+      let size = "sum(AutoScalingGroups[].DesiredCapacity)"
+      while try drill.isRunning
+        && site.aws("autoscaling", "describe-auto-scaling-groups", "--query", size) != "2"
+      {
+        Thread.sleep(forTimeInterval: 1)
+      }
+      drill.signal(SIGKILL)
+      let killed = drill.finish()
+      let schedules = try site.aws("scheduler", "list-schedules", "--query", "length(Schedules)")
+      try #require(schedules == "2", "\(killed.all)")
+
+      try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
+      #expect(try site.runSchedules(afterMinutes: 600) == "")
+      #expect(try site.kubectl("worker-3", "get nodes").contains(" Ready "))
+      #expect(try site.dnsRecord == "10.77.0.24")
       site.expectNoDeniedRequest()
     }
 

@@ -54,7 +54,7 @@ extension EndToEndTests {
         [
           "version: '1.33'", "velero-bucket: backups", "manifests: [eks/1.yaml, eks/2.yaml]",
           "restore: { velero: { schedule: daily }, namespaces: [shop] }", "autoscale: { max: 2 }",
-          "quiet: [shop/mailer]", "checks: [sh -e check]",
+          "quiet: [shop/mailer]", "unisolated-drills: true", "checks: [sh -e check]",
         ], name: "warm", platform: "eks")
       let primary = site
       veleroProcesses = try [home, eks].map {

@@ -74,8 +74,6 @@ extension EndToEndTests {
       let moved = try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
       try #require(!moved.errors.contains("was not started"), "\(moved.all)")
       try site.kubectl("worker-3", "-n kube-system get deployment cluster-autoscaler-aws")
-      #expect(
-        try site.lab.shell("worker-3", "systemctl cat helix-drill-poweroff.timer").status != 0)
       let server = try instanceID(of: "servers")
       #expect(
         try nodeFields("pilot-light-server-1", "{.spec.providerID}").wholeMatch(

@@ -94,6 +94,13 @@ struct FailoverLab {
     try workingCopy.write(try failover("policy").output, to: policyFile.lastPathComponent)
   }
 
+  /// Runs the schedules that are due after some time, and returns their results.
+  func runSchedules(afterMinutes minutes: Int) throws -> String {
+    let result = try start("run-schedules", ["\(minutes * 60)"]).finish()
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
+  }
+
   /// The number of EBS snapshots that helix-infra has taken.
   var diskSnapshotCount: Int? {
     get throws {

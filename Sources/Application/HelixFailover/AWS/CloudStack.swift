@@ -102,6 +102,15 @@ struct CloudStack: Resource {
       if let billed = IdleCosts.summary(of: changes.filter { $0.action == "Add" }.map(\.type)) {
         update.fields.insert(FieldChange("also billed while idle", note: billed), at: 0)
       }
+      if let ec2Template,
+        changes.contains(where: { $0.resource == "AgentRole" && $0.action == "Add" }),
+        try facts.read(TargetMachines.fact(ec2Template), on: .aws).countsByRole[.agent] ?? 0 > 0
+      {
+        update.fields.append(
+          FieldChange(
+            "existing agents",
+            note: "keep the servers' role and its bucket until they are recreated"))
+      }
       if changes.contains(where: { $0.type == "AWS::EKS::Cluster" }) {
         update.warnings = versionWarnings(&facts)
       }

@@ -219,13 +219,15 @@ struct MachineGroup: Resource {
   static let diagnosis = TimeoutDiagnosis(
     name: "aws-scaling",
     script: """
-      # Earlier failures may be caused by a previous aws.yaml.
+      # Earlier failures, and those before another activity, may be caused by a previous aws.yaml.
       since=$(TZ=UTC date -d "@$(($(date +%s) - 300))" +%Y-%m-%dT%H:%M:%S)
       [ -z "$1" ] || AWS_PAGER= AWS_REGION=$2 AWS_DEFAULT_REGION=$2 \\
         aws autoscaling describe-scaling-activities --auto-scaling-group-name "$1" --max-items 10 \\
         --output text --query 'Activities[].[StartTime, StatusCode, StatusMessage]' 2>&1 |
         awk -F '\\t' -v since="$since" '/An error occurred/ { print }
-          $1 > since && $2 == "Failed" { last = $3; count++ }
+          NF > 1 && $2 != "Failed" && $1 > since { since = $1 }
+          $2 == "Failed" { failures[NR] = $1; messages[NR] = $3 }
+          END { for (n = NR; n > 0; n--) if (n in failures && failures[n] > since) { last = messages[n]; count++ } }
           END { if (count > 2) print "repeated launch failure: " last }'
       sh -c "${3-}" 2>&1 | grep -F '(UnauthorizedOperation)'
       """,

@@ -17,6 +17,9 @@ extension OperatorPolicy {
     ],
   ]
 
+  /// The permissions for the schedules of `DrillDeadline`; its tags need only the permissions of the groups' types.
+  static let drillPermissions: Permissions = [.schedules: ["scheduler:*Schedule"]]
+
   static let machinePermissions: Permissions = [
     .groups: [
       "autoscaling:SetDesiredCapacity", "autoscaling:SuspendProcesses",

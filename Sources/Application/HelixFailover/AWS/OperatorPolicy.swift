@@ -27,6 +27,7 @@ package struct OperatorPolicy: Sendable {
     case ecs = "ECS"
     case logs = "Logs"
     case joinScripts = "JoinScripts"
+    case schedules = "Schedules"
     case buckets = "Buckets"
     case backupUser = "BackupUser"
     case snapshots = "Snapshots"
@@ -38,7 +39,9 @@ package struct OperatorPolicy: Sendable {
     /// Some scopes share a statement to fit the size limit. That grants nothing more, because they have no condition
     /// and each belongs to a different service.
     var statementID: String {
-      let shared: [Scope] = [.stacks, .groups, .images, .eks, .ecs, .logs, .joinScripts]
+      let shared: [Scope] = [
+        .stacks, .groups, .images, .eks, .ecs, .logs, .joinScripts, .schedules,
+      ]
       return shared.contains(self) ? Scope.stacks.rawValue : rawValue
     }
   }
@@ -94,7 +97,7 @@ package struct OperatorPolicy: Sendable {
   ///
   /// `sts:GetCallerIdentity` is omitted because it requires no permission.
   private var commandPermissions: [Permissions] {
-    var all = [Self.stackPermissions]
+    var all = [Self.stackPermissions, Self.drillPermissions]
     if uses(.ec2) { all.append(Self.machinePermissions) }
     if uses(.ec2) || uses(.eks) { all.append(Self.diskSnapshotPermissions) }
     if uses(.eks) { all.append(Self.volumePermissions) }
@@ -150,6 +153,12 @@ extension OperatorPolicy {
   /// A wildcard pattern that matches all of the cluster's stacks, including the stacks of removed targets.
   private var stackNamePattern: String { "\(StackTemplate.name(cluster, ""))*" }
 
+  /// A pattern for the names that have only the start of a stack's name.
+  ///
+  /// In a generated role name, the stack name, the logical ID and a 14-character suffix must fit in 64 characters
+  /// (cloudtools/troposphere#428).
+  private var shortenedNamePattern: String { "\(StackTemplate.name(cluster, "").prefix(25))*" }
+
   private var partition: String {
     let region = (spec.region ?? spec.targets.first?.region)?.value ?? ""
     if region.hasPrefix("cn-") { return "aws-cn" }
@@ -172,10 +181,8 @@ extension OperatorPolicy {
     case .instances: return [arn("ec2", "instance/*")]
     case .images: return ["arn:\(partition):ssm:*::parameter/aws/service/debian/*"]
     case .roles:
-      // Match only the start of the stack name, because CloudFormation truncates it in generated role names. The stack
-      // name, the logical ID and a 14-character suffix must fit in 64 characters (cloudtools/troposphere#428).
-      let generated = "\(StackTemplate.name(cluster, "").prefix(25))*"
-      return [arn("iam", "role/\(generated)"), arn("iam", "instance-profile/\(generated)")]
+      return ["role", "instance-profile"].map { arn("iam", "\($0)/\(shortenedNamePattern)") }
+    case .schedules: return [arn("scheduler", "schedule/default/\(shortenedNamePattern)")]
     case .serviceRoles:
       // Also allow the EKS role's ARN without a path. EKS looks up the role with the caller's permissions, and the ARN
       // has no path until the role exists (terraform-aws-modules/terraform-aws-eks#823).
@@ -237,7 +244,7 @@ extension OperatorPolicy {
         "ForAllValues:StringEquals", "route53:ChangeResourceRecordSetsNormalizedRecordNames",
         dnsRecords.map { Self.normalizedRecordName($0.name) })
     case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .logs,
-      .joinScripts, .buckets,
+      .joinScripts, .schedules, .buckets,
       .backupUser, .snapshots, .clusterRecord:
       return nil
     }

@@ -3,8 +3,8 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Updates a target's stack, and starts the servers and fixed agents of an EC2 target.
-struct StartMachines: ClusterOperation {
+/// Updates a target's stack.
+struct UpdateStack: ClusterOperation {
   let target: FailoverTarget
   /// The purpose, which determines whether the target's ports are public.
   var purpose = TargetHostsFile.Purpose.failover
@@ -16,7 +16,22 @@ struct StartMachines: ClusterOperation {
     var stack = try AWSFailoverRole.stack(of: target.target, spec.name.value, target.template.spec)
     stack.template = target.template.variant(for: purpose)
     stack.drillVariant = nil
-    return [stack] + target.machineGroups(after: [stack.address]) { .run($0) }
+    return [stack]
+  }
+}
+
+/// Updates a target's stack, and starts the servers and fixed agents of an EC2 target.
+struct StartMachines: ClusterOperation {
+  let target: FailoverTarget
+  var purpose = TargetHostsFile.Purpose.failover
+  let connectsToHosts = false
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let stack = try UpdateStack(target: target, purpose: purpose).resources(
+      for: spec, in: inventory)
+    return stack + target.machineGroups(after: stack.map(\.address)) { .run($0) }
   }
 }
 

@@ -17,7 +17,11 @@ extension TargetTemplate {
   var machineResources: [StackTemplate.Resource] {
     let snapshots =
       target.snapshotBucket.map { [("snapshots", BucketTemplate.policy(on: [$0.value]))] } ?? []
-    var resources = launchTemplate("Machine", policies: snapshots)
+    // "Machine" launches the servers, or the agents if the servers need the autoscaler's permissions. Renaming it would
+    // delete the role of existing instances.
+    let (servers, agents) = target.autoscale == nil ? ("Machine", "Agent") : ("Server", "Machine")
+    var resources = launchTemplate("Machine", policies: servers == "Machine" ? snapshots : [])
+    if agents == "Agent", target.agents > 0 { resources += launchTemplate(agents, policies: []) }
     if let limits = target.autoscale {
       let scope =
         "Resource: !Sub arn:${AWS::Partition}:autoscaling:${AWS::Region}:${AWS::AccountId}"
@@ -28,10 +32,10 @@ extension TargetTemplate {
     resources.append(
       autoScalingGroup(
         "Servers", "servers", size: target.servers,
-        from: target.autoscale == nil ? "Machine" : "Server"))
+        from: servers))
     return resources
       + (target.agents == 0
-        ? [] : [autoScalingGroup("Agents", "agents", size: target.agents, from: "Machine")])
+        ? [] : [autoScalingGroup("Agents", "agents", size: target.agents, from: agents)])
   }
 
   private func elasticGroupResources(maximum: Int) -> [StackTemplate.Resource] {

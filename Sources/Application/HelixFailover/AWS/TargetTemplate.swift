@@ -29,6 +29,7 @@ struct TargetTemplate {
       stack.resources += firewall(ports: ports, operators: []) + ecsResources
       stack.addresses = balancerAddresses
     }
+    if target.isSite || target.platform == .ecs { stack.resources += drillDeadlineRole }
     if target.network == nil { stack.resources = stack.resources.map(addingGatewayDependency) }
     return stack
   }

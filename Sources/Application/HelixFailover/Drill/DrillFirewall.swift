@@ -33,7 +33,7 @@ struct DrillFirewall: Resource {
   static let directory: String = "/etc/helix-drill"
   static let startTimeFile = "/run/helix-drill-started"
 
-  /// The fact that reads whether a drill has used the machine, which may then have its firewall or its timer.
+  /// The fact that reads whether a drill has used the machine, which then has its firewall.
   static let isInstalledFact = Fact<Bool>(
     "drill-firewall", command: "[ -d \(directory) ]",
     parse: { (answer) throws(Diagnostic) in answer.status == 0 }, summary: { "\($0)" })

@@ -26,20 +26,57 @@ struct DrillIsolation {
     ]
   }
 
+  /// The image name substrings of the network plugins and cluster DNS, without which no pod works.
+  private static let networkImages: [String] = [
+    "antrea", "calico", "cilium", "coredns", "flannel", "kube-ovn", "tigera",
+  ]
+
+  /// Whether the workloads that bypass the firewall of an EC2 target are stopped.
+  private var stopsUnfiltered: Bool { target.platform == .ec2 && !target.acceptsUnisolatedDrills }
+
+  /// The claims that a node may mount from a server outside the cluster.
+  private var networkClaims: [ObjectName] {
+    objects.storage.entries.filter { (entry: ClusterVolumes.Entry) -> Bool in
+      switch entry.storage {
+      case .nodeLocal: false
+      // Unlike the others, Ceph can be external.
+      case .replicated(let product): product == "Ceph"
+      case .external, .unknown: !entry.volume.isHostPath
+      }
+    }.map(\.volume.claim)
+  }
+
+  /// The running workloads that bypass the firewall, and that the drill does not stop.
+  var openWorkloads: [PausableObject] {
+    let stopped = Set(workloads.map { "\($0.kind) \($0.name)" })
+    let claims: [ObjectName] = networkClaims
+    return objects.pausableObjects.filter {
+      $0.runsContinuously && $0.isActive && !stopped.contains("\($0.kind) \($0.name)")
+        && ($0.usesHostNetwork || $0.hasInlineNetworkVolume || claims.contains(where: $0.mounts))
+    }
+  }
+
   /// The workloads with external side effects, preceded by the operators that would start them again.
   var workloads: [PausableObject] {
     // EKS has its own Velero, so a restored one must not run.
     let images = Self.sideEffectImages(
       restoringWith: target.platform == .eks ? nil : target.restore?.method)
     let listed = target.deploymentsStoppedInDrills.map(\.value)
+    let claims: [ObjectName] = stopsUnfiltered ? networkClaims : []
+    func bypassesFirewall(_ workload: PausableObject) -> Bool {
+      let servesNodes = workload.kind == .daemonSet || workload.usesImage(among: Self.networkImages)
+      return workload.usesHostNetwork && !servesNodes || workload.hasInlineNetworkVolume
+        || claims.contains(where: workload.mounts)
+    }
     func hasSideEffects(_ workload: PausableObject) -> Bool {
       workload.usesImage(among: images) || listed.contains("\(workload.name)")
+        || stopsUnfiltered && bypassesFirewall(workload)
     }
     let candidates = objects.pausableObjects.filter {
       $0.runsContinuously && !objects.isLocalProvisioner($0)
     }
     let stopped = candidates.filter(hasSideEffects)
-    let owners = stopped.compactMap(\.customOwner)
+    let owners = stopped.compactMap(\.customOwner) + claims.flatMap(objects.customOwners)
     return candidates.filter { !hasSideEffects($0) && objects.isOperator($0, of: owners) } + stopped
   }
 

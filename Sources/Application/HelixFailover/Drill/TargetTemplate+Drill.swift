@@ -1,3 +1,4 @@
+import HelixApp
 import HelixModel
 import HelixSpec
 
@@ -28,12 +29,30 @@ extension TargetTemplate {
 }
 
 extension FailoverTarget {
-  /// The labeled lines that state what a drill isolates and what it does not.
-  package var drillIsolationSummary: [(label: String, text: String)] {
+  /// Refuses a drill at a platform without a firewall for pods, unless aws.yaml accepts that.
+  func requireDrillIsolation() throws {
+    guard target.platform != .ec2, !target.acceptsUnisolatedDrills else { return }
+    throw Failure(
+      .refused,
+      Diagnostic(
+        "a drill at \(name) could reach production",
+        reason: "at \(target.platform.rawValue), the applications run with their real secrets, and"
+          + " nothing blocks their connections",
+        remedy: "if they may write to production's services and backups during a drill, add"
+          + " \"unisolated-drills: true\" to the target", at: target.name.location))
+  }
+
+  /// Returns the labeled lines that state what a drill isolates and what it does not.
+  ///
+  /// `open` names the workloads that bypass the firewall; it is nil if they cannot be listed.
+  func drillIsolationSummary(open: [String]?) -> [(label: String, text: String)] {
     var lines: [(label: String, text: String)] = []
     if target.platform == .ec2 {
       let destinations: [String] = ["the cluster"] + target.drillEgress
-      var exempt: [String] = ["pods with host networking", "network volumes", "CoreDNS"]
+      let kinds: String =
+        target.acceptsUnisolatedDrills
+        ? "workloads with host networking or network volumes" : "node agents with host networking"
+      var exempt: [String] = (open ?? [kinds]) + ["CoreDNS"]
       if let restore = target.restore {
         exempt.append(restore.veleroSchedule == nil ? "the restore command's Jobs" : "Velero")
       }

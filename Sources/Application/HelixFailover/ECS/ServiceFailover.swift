@@ -66,6 +66,7 @@ struct ServiceFailover: TargetFailover {
   }
 
   func drill() async throws {
+    try target.requireDrillIsolation()
     if try await home.read(target.ecsState, of: target).mayServe {
       throw Failure(.refused, ECSState.drillWhileServingError)
     }
@@ -110,7 +111,12 @@ struct ServiceFailover: TargetFailover {
     let recorder = CommandRecorder()
     let services = try ECSServices(
       home, target, activeTarget: site, skipsChecks: skipsChecks, ui, recorder)
-    try await recorder.run(home.settings) { _ in try await ServiceMove(services).run(command) }
+    try await recorder.run(home.settings) { _ in
+      guard command == .drill else { return try await ServiceMove(services).run(command) }
+      try await home.drillDeadline(of: target).postpone {
+        try await ServiceMove(services).run(command)
+      }
+    }
     let addresses = (try? await home.read(target.ecsState, of: target).addresses) ?? []
     ui.show(.servicesMoved(target: name, command, addresses: addresses, services.runner.phases))
   }
@@ -193,7 +199,7 @@ private struct ECSServices: TargetServices {
     let state = try await state()
     guard state.totalTaskCount > 0 else {
       return try await runner.apply(
-        "update the stack of \(name)", StartMachines(target: target), at: home)
+        "update the stack of \(name)", UpdateStack(target: target), at: home)
     }
     let reason = "the stack of \(name) is not updated while its tasks run"
     if let new = target.target.services.first(where: { state.desiredTaskCounts[$0.name] == nil }) {
@@ -231,6 +237,12 @@ private struct ECSServices: TargetServices {
         "another failover command has taken over target \(name)",
         remedy: "check the target: \(.failoverStatus)")
     }
+  }
+
+  func setDeadline() async throws { try await home.drillDeadline(of: target).set(with: runner) }
+
+  func removeDeadline() async throws {
+    try await home.drillDeadline(of: target).remove(with: runner)
   }
 
   func start() async throws {
@@ -310,6 +322,9 @@ private struct ECSServices: TargetServices {
     let state = try await state()
     // Scale down the services that ECS reports, because aws.yaml may have changed since they were started.
     var instructions = state.desiredTaskCounts.keys.sorted().map { scaleInstruction($0, to: 0) }
+    let deadline = DrillDeadline(template: target.template)
+    let tagged = try await home.read(deadline.groupsFact, of: target).filter(\.isTagged)
+    if !tagged.isEmpty { instructions += deadline.removalInstructions(for: tagged) }
     if passedDrill {
       instructions.append(
         tagInstruction(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))

@@ -8,6 +8,9 @@ package protocol TargetServices {
   func mayServe() async throws -> Bool
   /// Marks the services as in use by this run, replacing the claim of any earlier run.
   func claim(for command: FailoverNotice.ServiceCommand) async throws
+  /// Makes AWS stop the services if the drill is killed.
+  func setDeadline() async throws
+  func removeDeadline() async throws
   /// Scales the services up, and waits until they are stable.
   func start() async throws
   func check() async throws
@@ -15,7 +18,7 @@ package protocol TargetServices {
   func switchToServices() async throws
   /// Waits until the checks pass, switches traffic to the active site, and waits for DNS caches to expire.
   func switchToCluster() async throws
-  /// Scales the services to 0, and removes the claim.
+  /// Scales the services to 0, and removes the deadline and the claim.
   func stop(passedDrill: Bool) async throws
 }
 
@@ -32,13 +35,17 @@ package struct ServiceMove<Services: TargetServices> {
     try await services.claim(for: command)
     switch command {
     case .failover:
+      try await services.removeDeadline()
       try await services.start()
+      // ECS reports tags late, and a drill that has just lost its claim may still have been setting them.
+      try await services.removeDeadline()
       try await services.switchToServices()
     case .failback:
       try await services.switchToCluster()
       try await services.stop(passedDrill: false)
     case .drill:
       do {
+        try await services.setDeadline()
         try await services.start()
         try await services.check()
       } catch {

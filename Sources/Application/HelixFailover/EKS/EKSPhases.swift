@@ -31,8 +31,9 @@ struct EKSPhases {
   func start(for purpose: TargetHostsFile.Purpose, resuming: Bool) async throws {
     if try await needsStackUpdate(for: purpose) {
       try await runner.apply(
-        "update the stack of \(name)", StartMachines(target: target, purpose: purpose), at: home)
+        "update the stack of \(name)", UpdateStack(target: target, purpose: purpose), at: home)
     }
+    if purpose == .drill { try await home.drillDeadline(of: target).set(with: runner) }
     // Verify access to the API before starting nodes, which are billed.
     let objects = try await site.objects()
     let leftovers = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)

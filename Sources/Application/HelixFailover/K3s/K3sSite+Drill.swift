@@ -6,6 +6,9 @@ import HelixSpec
 /// The phases of a drill at an EC2 target.
 extension K3sSite {
   func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws {
+    try await move.runner.apply(
+      "update the stack of \(name)", UpdateStack(target: target, purpose: .drill), at: home)
+    try await home.drillDeadline(of: target).set(with: move.runner)
     try await startMachines(for: .drill, in: move)
     // Prepare first, because a playbook that configures a firewall could remove the drill's rules.
     try await prepareNewMachines(in: move)
@@ -50,7 +53,7 @@ extension K3sSite {
       .refused,
       Diagnostic(
         "target \(name) still has the instances of a drill: \(shortList(machines))",
-        reason: "their firewall isolates the pods, and a timer powers them off",
+        reason: "their firewall isolates the pods",
         remedy: "delete them with the drill's copy of the data, then fail over again:"
           + " \(.shell(commands))"))
   }

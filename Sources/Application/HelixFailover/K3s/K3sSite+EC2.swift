@@ -58,7 +58,6 @@ extension K3sSite {
     // Retry the login only for restarted machines, which may still be booting. On a new machine, sshd is already
     // running when the host keys are printed.
     try await logIn(within: existing.stoppedCount > 0 ? .seconds(300) : .zero)
-    if purpose == .drill { try await move.startDrillTimers(at: hosts()) }
     if purpose == .failover, existing.hasMachines { try await refuseDrillMachines() }
   }
 

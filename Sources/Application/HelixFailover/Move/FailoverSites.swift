@@ -18,8 +18,6 @@ final class FailoverSites: ClusterSites {
   private let snapshots: SiteSnapshots
   let heldRecord: HeldRecord
   let runner: PhaseRunner
-  /// The task that keeps the machines of a drill from powering off.
-  var drillTimerRenewal: Task<Void, any Error>?
   /// The outline that the operator has approved; nil in a drill or a repair.
   var outline: MoveOutline?
   /// The coverage of the backup that the destination has selected.
@@ -165,6 +163,7 @@ final class FailoverSites: ClusterSites {
 
   func terminateMachines(of name: SiteName) async throws {
     try await home.platform(of: name).terminateMachines(in: self)
+    try await home.drillDeadline(of: failoverTarget(name)).remove(with: runner)
   }
 
   func backUpAfterFailback() async throws {
@@ -188,7 +187,6 @@ final class FailoverSites: ClusterSites {
   }
 
   func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
-    defer { drillTimerRenewal?.cancel() }
     runner.restartTiming()
     let platform = home.platform(of: site)
     try await savingDrillReport(of: site) {

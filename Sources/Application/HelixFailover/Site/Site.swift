@@ -125,12 +125,6 @@ struct Site {
     return (unused, nodes.filter { observation.value(of: fact, on: $0) == nil })
   }
 
-  /// Restarts the countdown of `DrillTimer` on the reachable nodes.
-  func renewDrillTimers() async throws {
-    _ = try await observe(
-      Dictionary(uniqueKeysWithValues: nodes.map { ($0, [DrillTimer.renewal]) }))
-  }
-
   /// Returns whether the API of any server is ready.
   func isAPIReady() async throws -> Bool {
     firstReadyServer(in: try await observe(apiReadinessRequests)) != nil

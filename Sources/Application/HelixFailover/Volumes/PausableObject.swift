@@ -52,6 +52,9 @@ struct PausableObject: Sendable {
     case podLabels = ".spec.template.metadata.labels"
     case serviceAccount = ".spec.template.spec.serviceAccountName"
     case hostPaths = ".spec.template.spec.volumes[*].hostPath.path"
+    case hostNetwork = ".spec.template.spec.hostNetwork"
+    case networkVolumes = ".spec.template.spec.volumes[*]['nfs','iscsi','rbd','cephfs']"
+    case inlineDrivers = ".spec.template.spec.volumes[*].csi.driver"
     case ownerVersion = ".metadata.ownerReferences[0].apiVersion"
     case ownerKind = ".metadata.ownerReferences[0].kind"
   }
@@ -66,6 +69,9 @@ struct PausableObject: Sendable {
   let podLabels: Set<String>
   let serviceAccount: ObjectName
   let hostPaths: [String]
+  let usesHostNetwork: Bool
+  /// Whether the pods mount a network volume without a claim.
+  let hasInlineNetworkVolume: Bool
   let customOwner: ClusterOperators.Owner?
   let images: [String]
   /// Whether the object is a Job that installs a HelmChart of k3s.
@@ -92,6 +98,9 @@ struct PausableObject: Sendable {
     serviceAccount = ObjectName(
       namespace: row.name.namespace, name: row.words(.serviceAccount).first ?? "default")
     hostPaths = row.words(.hostPaths)
+    usesHostNetwork = row[.hostNetwork] == "true"
+    hasInlineNetworkVolume =
+      !row[.networkVolumes].isEmpty || ["nfs", "smb"].contains { row[.inlineDrivers].contains($0) }
     customOwner = ClusterOperators.Owner(apiVersion: row[.ownerVersion], kind: row[.ownerKind])
     images = row.words(.images)
     installsChart = !row[.chart].isEmpty

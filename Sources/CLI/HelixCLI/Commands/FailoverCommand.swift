@@ -188,10 +188,14 @@ struct FailoverDrillCommand: AsyncParsableCommand {
       Before any pod starts in the copy, the drill disables workloads that could affect \
       production: Flux, Argo CD, external-dns, tunnels, autoscalers, backups, all Jobs and \
       CronJobs, and the Deployments listed under `quiet` in aws.yaml. At an ec2 target, a firewall \
-      also blocks connections from pods to anything outside the cluster and `drill-egress`.
+      also blocks connections from pods to anything outside the cluster and `drill-egress`, and \
+      workloads with host networking or network volumes are stopped.
 
       At an eks target, the drill restores and deletes only the listed namespaces. At an ecs \
-      target, it starts the services, runs the checks and stops the services.
+      target, it starts the services, runs the checks and stops the services. Both can reach \
+      production, and require `unisolated-drills: true` in aws.yaml.
+
+      If the drill is killed, AWS scales the target to zero an hour later.
 
       Examples:
         helix-infra failover drill pilot-light

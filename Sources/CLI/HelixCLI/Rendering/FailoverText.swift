@@ -219,7 +219,7 @@ extension FailoverText {
           + " your playbooks, run: \(style.commands.line(of: .apply))", phases)
     case .moveStopped(let command):
       "The move is incomplete. To resume it, run: \(style.commands.line(of: command))\n"
-    case .drillIsolation(let target): labelled(target.drillIsolationSummary)
+    case .drillIsolation(let lines): labelled(lines)
     case .drillSnapshot(let restored): snapshot(restored)
     case .drilled(let target, let restored, let phases):
       drill(of: target, phases, restored)

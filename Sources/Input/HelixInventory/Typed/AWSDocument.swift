@@ -134,6 +134,11 @@ enum AWSDocument {
       "The networks outside the cluster, in CIDR notation, that pods may reach during a"
         + " drill at an `ec2` target."),
     .optional(
+      "unisolated-drills", .bool,
+      "Whether a drill's applications may reach production. Drills at `eks` and `ecs` targets require it."
+        + " At an `ec2` target, it keeps workloads with host networking or network volumes running.",
+      default: .bool(false)),
+    .optional(
       "restore", restoreSchema,
       "How the data of node-bound volumes is restored in a failover, failback or drill."
         + " Set either `velero`, or `command` and `backup`. If unset, that data does not move."),
@@ -255,6 +260,7 @@ enum AWSDocument {
       target.dns = fields.fields("dns").flatMap(dnsRecord)
       target.deploymentsStoppedInDrills = fields.texts("quiet")
       target.drillEgress = fields.texts("drill-egress").map(\.value)
+      target.acceptsUnisolatedDrills = fields.bool("unisolated-drills") ?? false
       target.restore = fields.fields("restore").flatMap(restoreSpec)
       target.autoscale = fields.fields("autoscale").flatMap(autoscaleRange)
       target.manifests = fields.texts("manifests").map(\.value)

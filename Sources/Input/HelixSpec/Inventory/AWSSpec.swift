@@ -53,6 +53,8 @@ package struct AWSSpec: Sendable {
     package var deploymentsStoppedInDrills: [Located<String>] = []
     /// The networks outside the cluster that pods may reach during a drill at an EC2 target.
     package var drillEgress: [String] = []
+    /// Whether the applications of a drill may reach production.
+    package var acceptsUnisolatedDrills = false
     /// The restore settings for node-bound volumes; nil if their data is not restored on failover or failback.
     @Indirect package var restore: Restore?
     /// The minimum and maximum size of the elastic agent group; nil if autoscaling is disabled.

@@ -62,6 +62,22 @@ struct AWSStacksTests {
     #expect(refused.status == 64 && refused.errors.contains("port 6443"), "\(refused.all)")
   }
 
+  @Test("only the servers' role reaches the snapshots", arguments: ["", ", autoscale: { max: 2 }"])
+  func agentRole(autoscale: String) throws {
+    try writeTargets(Self.pilotLight.replacing(" }", with: "\(autoscale) }"))
+    let resources = try helix("failover", "template", "pilot-light").output
+      .components(separatedBy: "\n\n  ")
+    func role(ofGroup name: String) throws -> String {
+      let group = try #require(resources.first { $0.hasPrefix("\(name):") })
+      let template = try #require(group.firstMatch(of: /LaunchTemplateId: !Ref (\w+)/)).output.1
+      return try #require(resources.first { $0.hasPrefix("\(template)Role:") })
+    }
+    #expect(try !role(ofGroup: "Agents").contains("example-etcd"))
+    let servers = try role(ofGroup: "Servers")
+    #expect(servers.contains("example-etcd"))
+    #expect(servers.hasPrefix(autoscale.isEmpty ? "MachineRole" : "ServerRole"))
+  }
+
   // MARK: - With moto
 
   @Test(

@@ -126,6 +126,15 @@ struct DeniedRequestTests: AWSShell {
     #expect(try diagnosedCause(of: wait)?.isFatal == (count == 3 ? true : nil))
   }
 
+  @Test("launch failures before a later activity are not fatal")
+  func fixedLaunchFailure() throws {
+    try stubAWSError("none", "None", code: "None")
+    let wait = try instructions(of: group).last
+    let failures = String(repeating: #"9998\tFailed\tNot eligible.\n"#, count: 3)
+    try folder.program("#!/bin/sh\nprintf '9999\\tPreInService\\tNone\\n\(failures)'", "aws")
+    #expect(try diagnosedCause(of: wait) == nil)
+  }
+
   @Test("suggests the 'failover policy' command only when AWS denies access")
   func suggestsPolicyOnDeniedStep() throws {
     let record = DNSRecord(

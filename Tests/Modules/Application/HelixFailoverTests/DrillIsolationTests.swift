@@ -45,6 +45,31 @@ struct DrillIsolationTests {
     #expect(objects.pausableObjects.filter(\.isActive).map(\.name.name) == ["viewer", "web"])
   }
 
+  @Test("stops what would bypass the firewall, except the network plugin and node agents")
+  func unfilteredWorkloads() throws {
+    func onHost(_ name: String, kind: String = "Deployment", image: String = "app") -> String {
+      PauseManifests.workload(name, kind: kind, images: [image])
+        .replacing("serviceAccountName", with: "hostNetwork: true, serviceAccountName")
+    }
+    try cluster.create(
+      VolumeCluster.volume("data"), VolumeCluster.volume("share", .network),
+      PauseManifests.workload("web", volume: PauseManifests.mount("data")),
+      PauseManifests.workload("photos", volume: PauseManifests.mount("share"), ownerKind: "Album"),
+      PauseManifests.controller("operator", of: "albums"),
+      PauseManifests.workload("logs", kind: "DaemonSet", volume: "nfs: { server: nas, path: /a }"),
+      PauseManifests.workload("scans", volume: "csi: { driver: smb.csi.k8s.io }"),
+      onHost("home"), onHost("metrics", kind: "DaemonSet"),
+      onHost("network", image: "quay.io/cilium/operator-generic"))
+    func names(_ workloads: [PausableObject]) -> Set<String> { Set(workloads.map(\.name.name)) }
+    var pilot = VolumeCluster.target(restore)
+    let isolation = DrillIsolation(objects: try cluster.objects(), target: pilot)
+    #expect(names(isolation.workloads) == ["home", "logs", "operator", "photos", "scans"])
+    #expect(names(isolation.openWorkloads) == ["metrics", "network"])
+    pilot.acceptsUnisolatedDrills = true
+    let accepted = DrillIsolation(objects: isolation.objects, target: pilot)
+    #expect(accepted.workloads.isEmpty && accepted.openWorkloads.count == 6)
+  }
+
   @Test(
     "a failover pauses the claims' operators that a drill stops, and neither stops local provisioners"
   )

@@ -15,6 +15,7 @@ struct ServiceMoveTests {
     private(set) var hasTraffic = false
     private(set) var trace: [String] = []
     private(set) var hasRoutedToStoppedServices = false
+    private var hasDeadline = false
     private var runs = 0
     private var isNested = false
     private var areFaultsDisabled = false
@@ -43,6 +44,7 @@ struct ServiceMoveTests {
         await run()
         isNested = false
       }
+      if hasDeadline, chance(percent: 20) { state.desiredTaskCounts = [:] }
       if chance(percent: 10) { throw Crash() }
       guard title == "claim" ? !(claim.hasPrefix("drill") && state.mayServe) : state.usage == claim
       else { throw Crash() }
@@ -50,11 +52,12 @@ struct ServiceMoveTests {
       switch title {
       case "claim": state.usage = claim
       case "start": state.desiredTaskCounts = ["page": 1]
-      case "stop": (state.desiredTaskCounts, state.usage) = ([:], nil)
+      case "set deadline", "remove deadline": hasDeadline = title == "set deadline"
+      case "stop": (state.desiredTaskCounts, state.usage, hasDeadline) = ([:], nil, false)
       case "to services", "to cluster": hasTraffic = title == "to services"
       default: break
       }
-      if hasTraffic, !isRunning { hasRoutedToStoppedServices = true }
+      if hasTraffic, !isRunning || hasDeadline { hasRoutedToStoppedServices = true }
     }
   }
 
@@ -66,6 +69,8 @@ struct ServiceMoveTests {
     func claim(for command: FailoverNotice.ServiceCommand) async throws {
       try await target.step("claim", by: claim)
     }
+    func setDeadline() async throws { try await target.step("set deadline", by: claim) }
+    func removeDeadline() async throws { try await target.step("remove deadline", by: claim) }
     func start() async throws { try await target.step("start", by: claim) }
     func check() async throws { try await target.step("check", by: claim) }
     func switchToServices() async throws { try await target.step("to services", by: claim) }

@@ -170,6 +170,10 @@ def accesses(client: object, operation: str, request: dict, send: Callable) -> l
         return eks_accesses(arn, operation, request)
     if action in ("ec2:CreateSnapshot", "ec2:DeleteSnapshot", "ec2:DeleteVolume"):
         return ebs_accesses(client, operation, request, send)
+    if service == "scheduler":
+        roles = [request["Target"]["RoleArn"]] if "Target" in request else []
+        passed = [("iam:PassRole", role, {}) for role in roles]
+        return [(action, f"{arn}schedule/default/{request.get('Name')}", {}), *passed]
     if name := request.get("SecretId"):
         # The ARN of a secret ends in six random characters.
         return [(action, name if name.startswith("arn:") else f"{arn}secret:{name}-AbCdEf", {})]
@@ -206,7 +210,7 @@ def accesses(client: object, operation: str, request: dict, send: Callable) -> l
 
 def denial(operation: str, action: str, resource: str) -> ClientError:
     """Return the error with which a service reports a denial."""
-    codes = dict.fromkeys(("ecs", "eks", "secretsmanager"), "AccessDeniedException")
+    codes = dict.fromkeys(("ecs", "eks", "scheduler", "secretsmanager"), "AccessDeniedException")
     code = (codes | {"ec2": "UnauthorizedOperation"}).get(
         action.split(":", maxsplit=1)[0], "AccessDenied"
     )

@@ -19,10 +19,11 @@ import botocore.waiter
 import policy
 import strict_ecs
 import strict_eks
+import strict_scheduler
 from botocore.exceptions import ClientError
 
 STATE_CODES = {"pending": 0, "running": 16, "shutting-down": 32, "stopping": 64, "stopped": 80}
-SERVICES = {"ecs": strict_ecs, "eks": strict_eks, "elbv2": strict_ecs}
+SERVICES = {"ecs": strict_ecs, "eks": strict_eks, "elbv2": strict_ecs, "scheduler": strict_scheduler}
 
 
 def views(*states: str) -> list[dict]:
@@ -33,6 +34,11 @@ def views(*states: str) -> list[dict]:
 def instances(listing: dict) -> list[dict]:
     """Return the instances in a response of DescribeInstances."""
     return [one for reservation in listing["Reservations"] for one in reservation["Instances"]]
+
+
+def cpu_options(instance_type: str) -> dict:
+    """Return the default processors of an instance, which moto omits (botocore, Instance.CpuOptions)."""
+    return {"CoreCount": 2 if instance_type.endswith(".xlarge") else 1, "ThreadsPerCore": 2}
 
 
 def members(groups: list[dict]) -> set[str]:
@@ -136,6 +142,7 @@ class Call:
                 continue
             if not view:
                 self.changing.pop(name, None)
+            one.setdefault("CpuOptions", cpu_options(one["InstanceType"]))
             one |= view | {"LaunchTime": self.restarted.get(name, one["LaunchTime"])}
             # botocore, Instance.PublicDnsName. moto assigns a new address at each start.
             if one["State"]["Name"] != "running":

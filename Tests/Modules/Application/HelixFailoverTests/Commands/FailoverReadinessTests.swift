@@ -42,6 +42,11 @@ struct FailoverReadinessTests {
       targets.replacing("dublin: {", with: "dublin: { agents: 2,"), to: "inventory/aws.yaml")
     let allowed = try project.helix("failover", "status", "dublin")
     #expect(allowed.errors.contains("warning: \(warning)"), "\(allowed.all)")
+    try project.folder.write(targets, to: "inventory/aws.yaml")
+    try project.aws(
+      "ec2", "run-instances", "--image-id", "ami-12c6146b", "--instance-type", "m5.xlarge")
+    let shared = try project.helix("failover", "status", "dublin")
+    #expect(shared.errors.contains("is 5, of which other instances use 4"), "\(shared.all)")
     let policy = project.folder.text(of: "policy.json")
     try project.folder.write(policy.replacing("GetServiceQuota", with: "Other"), to: "policy.json")
     let denied = try run(

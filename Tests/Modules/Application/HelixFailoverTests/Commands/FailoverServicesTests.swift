@@ -32,6 +32,7 @@ struct FailoverServicesTests {
       targets:
         front:
           platform: ecs
+          unisolated-drills: true
           services:
             page: { image: "\(image)", port: 8080, public-port: 80, count: 2, environment: { NOTE: "it's: down" } }
           checks: ['\(check)']

@@ -35,7 +35,7 @@ struct UnusableTargetTests {
     "two services on one public port fail the status and a drill, but do not block a failover",
     .long)
   func portConflict() throws {
-    let first = "platform: ecs, services: { api: { image: api, port: 80 }"
+    let first = "platform: ecs, unisolated-drills: true, services: { api: { image: api, port: 80 }"
     try deploy("\(first), page: { image: page, port: 81, public-port: 80 } }")
     let status = try project.helix("failover", "status")
     #expect(status.status == 1 && status.output.contains("spare: not ready"), "\(status.all)")
