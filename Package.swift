@@ -19,9 +19,8 @@ func optimisation(of name: String) -> [SwiftSetting] {
     "HelixTemplates", "HelixYAML",
   ]
   let networkBound = [
-    "HelixAdoption", "HelixFailover", "HelixK3sOps", "HelixLinode", "HelixLinodeAPI",
-    "HelixOSUpdate",
-    "HelixUpgradeController",
+    "HelixAWS", "HelixAdoption", "HelixClusterRecord", "HelixFailover", "HelixK3sOps",
+    "HelixLinode", "HelixLinodeAPI", "HelixOSUpdate", "HelixUpgradeController", "HelixVolumes",
   ]
   guard isRelease else {
     // `-Xfrontend` also overrides a level on the command line.
@@ -116,20 +115,48 @@ let package = Package(
     module(
       "HelixCLI", in: "CLI",
       [
-        "HelixAdoption", "HelixAge", "HelixApp", "HelixCluster", "HelixFailover",
+        "HelixAWS", "HelixAdoption", "HelixAge", "HelixApp", "HelixCluster", "HelixClusterRecord",
+        "HelixFailover",
         "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixLinodeAPI",
         "HelixManifests", "HelixModel", "HelixPlan", "HelixRun", "HelixSOPS", "HelixSSH",
         "HelixSecrets", "HelixSpec", "HelixStatus", "HelixSupportBundle", "HelixSystem",
-        "HelixUpgradeController", argumentParser,
+        "HelixUpgradeController", "HelixVolumes", argumentParser,
       ], hasScripts: true),
 
     module(
-      "HelixFailover", in: "Application",
+      "HelixFailover", in: "Clouds",
       [
-        "HelixApp", "HelixArtifacts", "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixKubernetes",
-        "HelixLinode", "HelixModel", "HelixPackages", "HelixPlan", "HelixRun", "HelixSSH",
-        "HelixSecrets", "HelixSpec", "HelixStatus", "HelixSystem",
+        "HelixAWS", "HelixApp", "HelixArtifacts", "HelixCluster", "HelixClusterRecord", "HelixK3s",
+        "HelixK3sOps", "HelixKubernetes", "HelixModel", "HelixPackages", "HelixPlan", "HelixRun",
+        "HelixSSH", "HelixSecrets", "HelixSpec", "HelixStatus", "HelixSystem", "HelixVolumes",
       ], hasScripts: true),
+    module(
+      "HelixVolumes", in: "Clouds",
+      [
+        "HelixAWS", "HelixCluster", "HelixK3sOps", "HelixKubernetes", "HelixModel", "HelixPlan",
+        "HelixSpec",
+      ], hasScripts: true),
+    module(
+      "HelixAWS", in: "Clouds",
+      [
+        "HelixApp", "HelixCluster", "HelixClusterRecord", "HelixKubernetes", "HelixModel",
+        "HelixPlan", "HelixSpec",
+      ], hasScripts: true),
+    module(
+      "HelixClusterRecord", in: "Clouds",
+      [
+        "HelixApp", "HelixCluster", "HelixModel", "HelixPlan", "HelixRun", "HelixSpec",
+        "HelixSystem",
+      ]),
+    module(
+      "HelixLinode", in: "Clouds",
+      [
+        "HelixApp", "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinodeAPI",
+        "HelixManifests", "HelixModel", "HelixPlan", "HelixPreflight", "HelixRollout", "HelixRun",
+        "HelixSpec",
+      ], hasScripts: true),
+    module("HelixLinodeAPI", in: "Clouds", ["HelixHTTP", "HelixModel", "HelixSystem"]),
+
     module(
       "HelixSupportBundle", in: "Application",
       [
@@ -140,7 +167,7 @@ let package = Package(
       "HelixApp", in: "Application",
       [
         "HelixAdoption", "HelixAge", "HelixAnsible", "HelixArtifacts", "HelixCluster", "HelixHost",
-        "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixLinodeAPI",
+        "HelixInventory", "HelixK3s", "HelixK3sOps",
         "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPlan", "HelixPlaybooks",
         "HelixPreflight", "HelixRollout", "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets",
         "HelixSpec",
@@ -173,12 +200,6 @@ let package = Package(
         "HelixRollout", "HelixSpec",
       ], hasScripts: true),
     module(
-      "HelixLinode", in: "Features",
-      [
-        "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinodeAPI",
-        "HelixManifests", "HelixModel", "HelixPlan", "HelixPreflight", "HelixRollout", "HelixSpec",
-      ], hasScripts: true),
-    module(
       "HelixManifests", in: "Features",
       ["HelixCluster", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
     // A reboot has the same hooks, taint waits and component checks as a restart of k3s, so this imports HelixK3s.
@@ -194,7 +215,7 @@ let package = Package(
     module(
       "HelixStatus", in: "Features",
       [
-        "HelixCluster", "HelixHost", "HelixKubernetes", "HelixLinode", "HelixLinodeAPI",
+        "HelixCluster", "HelixHost", "HelixKubernetes",
         "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec", "HelixUpgradeController",
       ], hasScripts: true),
     module(
@@ -231,7 +252,6 @@ let package = Package(
     // Not in HelixLinodeAPI, because clusters without a cloud need artifacts too, and not in HelixRun, so that the
     // executor can be tested without a network.
     module("HelixArtifacts", in: "Access", ["HelixHTTP", "HelixModel", "HelixSystem"]),
-    module("HelixLinodeAPI", in: "Access", ["HelixHTTP", "HelixModel", "HelixSystem"]),
     module("HelixHTTP", in: "Access", ["CLibCurl", "HelixModel"]),
     module("HelixSSH", in: "Access", ["CLibSSH2", "HelixModel", "HelixSystem"], hasScripts: true),
     module(
@@ -301,11 +321,10 @@ let package = Package(
     tests(
       "HelixCLITests", in: "Modules/CLI",
       [
-        "HelixApp", "HelixCLI", "HelixCluster", "HelixFailover", "HelixInventory", "HelixK3s",
-        "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "HelixSecrets", "HelixSpec",
-        "HelixStatus", "HelixSystem", "HelixUpgradeController", "RecordedHosts",
-        "ResourceTestSupport",
-        "TestSupport",
+        "HelixApp", "HelixCLI", "HelixCluster", "HelixClusterRecord", "HelixFailover",
+        "HelixInventory", "HelixK3s", "HelixModel", "HelixPlan", "HelixRun", "HelixSSH",
+        "HelixSecrets", "HelixSpec", "HelixStatus", "HelixSystem", "HelixUpgradeController",
+        "RecordedHosts", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures", "Scripts"]),
     tests(
       "HelixClusterTests", in: "Modules/Domain",
@@ -315,11 +334,12 @@ let package = Package(
         "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
-      "HelixFailoverTests", in: "Modules/Application",
+      "HelixFailoverTests", in: "Modules/Clouds",
       [
-        "HelixApp", "HelixCluster", "HelixFailover", "HelixK3sOps", "HelixKubernetes",
-        "HelixLinodeAPI", "HelixModel", "HelixPlan", "HelixRun", "HelixSecrets", "HelixSpec",
-        "HelixStatus", "ResourceTestSupport", "TestSupport",
+        "HelixAWS", "HelixApp", "HelixCluster", "HelixClusterRecord", "HelixFailover",
+        "HelixK3sOps", "HelixKubernetes", "HelixLinodeAPI", "HelixModel", "HelixPlan", "HelixRun",
+        "HelixSecrets", "HelixSpec", "HelixStatus", "HelixVolumes", "ResourceTestSupport",
+        "TestSupport",
       ]),
     tests(
       "HelixHostTests", in: "Modules/Features",
@@ -340,18 +360,18 @@ let package = Package(
     tests(
       "HelixK3sTests", in: "Modules/Features",
       [
-        "HelixApp", "HelixCluster", "HelixFailover", "HelixHost", "HelixK3s", "HelixK3sOps",
-        "HelixLinode", "HelixModel", "HelixPlan", "HelixRollout", "HelixRun", "HelixSpec",
-        "ResourceTestSupport", "TestSupport",
+        "HelixApp", "HelixCluster", "HelixClusterRecord", "HelixFailover", "HelixHost", "HelixK3s",
+        "HelixK3sOps", "HelixLinode", "HelixModel", "HelixPlan", "HelixRollout", "HelixRun",
+        "HelixSpec", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
       "HelixKubernetesTests", in: "Modules/Domain",
       ["HelixKubernetes", "HelixModel", "HelixPlan", "ResourceTestSupport", "TestSupport"]),
     tests(
-      "HelixLinodeAPITests", in: "Modules/Access",
+      "HelixLinodeAPITests", in: "Modules/Clouds",
       ["HelixHTTP", "HelixLinodeAPI", "HelixModel", "TestSupport"]),
     tests(
-      "HelixLinodeTests", in: "Modules/Features",
+      "HelixLinodeTests", in: "Modules/Clouds",
       [
         "HelixApp", "HelixCluster", "HelixK3s", "HelixLinode", "HelixLinodeAPI", "HelixModel",
         "HelixPlan", "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",

@@ -1,7 +1,6 @@
 package import HelixCluster
 import HelixHost
 import HelixK3s
-import HelixLinode
 import HelixManifests
 package import HelixModel
 import HelixOSUpdate
@@ -30,7 +29,9 @@ package struct Catalogue: Sendable {
   package var causes: [ReportedCause] = ReportedCause.k3s + [.missingSnapshot, .unverifiedSnapshot]
   package var nodeAddOns: [any NodeAddOn.Type] = []
   package var preflights: [Preflight] = []
-  package var cloudResources: [CloudResources] = [LinodePoolRole.resources(in:ofCluster:)]
+  package var cloudResources: [CloudResources] = []
+  package var cloudAPIs: [any CloudAPI.Type] = []
+  package var pools: (any PoolProvider)?
   /// Reserved host names, such as `aws`, whose commands run on this machine instead of over SSH.
   package var localHosts: Set<HostName> = []
 
@@ -38,23 +39,20 @@ package struct Catalogue: Sendable {
   package static let core = Catalogue(
     roles: [
       K3sRole.self, RolloutUpdateRole.self, SOPSAgeRole.self, ManifestsRole.self,
-      SystemUpgradeRole.self, LinodePoolRole.self, RaspberryPiRole.self,
+      SystemUpgradeRole.self, RaspberryPiRole.self,
     ],
     diagnoses: [
       JoinDiagnosis.diagnosis, JoinDiagnosis.afterRestart, PodDiagnosis.diagnosis,
-      ChartRollout.diagnosis, UpgradeDiagnosis.diagnosis, MachineLaunch.diagnosis,
+      ChartRollout.diagnosis, UpgradeDiagnosis.diagnosis,
     ])
 
-  /// The types of provider instructions that a saved plan may contain.
-  static let providerChanges: [any ProviderChange.Type] = [LinodeChange.self]
-
   /// Resource types that can drift without any user change to a file or host.
-  static let selfDriftingTypes: Set<String> = [
-    AfterAllHook.address.kind, AfterHook.kind, AutoscalerService.kind, BeforeAllHook.address.kind,
-    BeforeHook.kind, ResourceAddress.kubeconfig.kind, LinodePool.kind, LinodePool.kindWithVolumes,
-    OSUpdate.kind,
-    PackageLists.kind,
-  ]
+  var selfDriftingTypes: Set<String> {
+    (pools?.selfDriftingTypes ?? []).union([
+      AfterAllHook.address.kind, AfterHook.kind, BeforeAllHook.address.kind, BeforeHook.kind,
+      ResourceAddress.kubeconfig.kind, OSUpdate.kind, PackageLists.kind,
+    ])
+  }
 
   /// The module and role specifications used to validate playbooks.
   package var specs: ModuleCatalogue {
@@ -72,7 +70,7 @@ package struct Catalogue: Sendable {
       throw Diagnostics(Diagnostic("unknown role \"\(call.role)\"", at: call.location))
     }
     var own = try role.resources(for: call, inventory: inventory)
-    if let pools = try PoolsLeftBehind(after: call, in: inventory) { own.append(pools) }
+    if let check = try pools?.upgradeCheck(after: call, in: inventory) { own.append(check) }
     return role.role == K3sRole.role ? own + (try addOns(for: call.hosts, inventory)) : own
   }
 

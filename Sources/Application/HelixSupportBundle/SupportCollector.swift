@@ -1,6 +1,6 @@
 import FoundationEssentials
 package import HelixApp
-import HelixCluster
+package import HelixCluster
 package import HelixModel
 package import HelixPlan
 import HelixRun
@@ -27,7 +27,8 @@ package struct SupportCollector {
   private let renderer: any SupportBundleRenderer
 
   package init(
-    _ cluster: ClusterSpec, _ selection: HostSelection, renderer: any SupportBundleRenderer
+    _ cluster: ClusterSpec, _ selection: HostSelection, pools: (any PoolProvider)?,
+    renderer: any SupportBundleRenderer
   )
     throws(Diagnostics)
   {
@@ -36,7 +37,7 @@ package struct SupportCollector {
     self.cluster = try K3sCluster(cluster, inventory: inventory, managed: [])
     servers = cluster.k3s.servers
     hosts = cluster.k3s.servers + cluster.k3s.agents.filter(selection.names.contains)
-    statusQuery = try StatusQuery(cluster, inventory: inventory, shown: hosts)
+    statusQuery = try StatusQuery(cluster, inventory: inventory, shown: hosts, pools: pools)
   }
 
   package func collect(_ read: GatherFacts) async throws -> SupportBundle {

@@ -1,7 +1,7 @@
 import HelixCluster
-import HelixLinode
 import HelixModel
 import HelixPlan
+import HelixSpec
 
 /// Finds a cluster's problems and suggests fixes.
 ///
@@ -254,13 +254,7 @@ extension HealthChecks {
       ?? .shell("kubectl \(arguments)")
   }
 
-  private var poolWarnings: [Diagnostic] {
-    guard let record = statusFacts.poolRecord, let spec = statusFacts.query.linode else {
-      return []
-    }
-    return (spec.pools.map(record.stopWarning) + [record.refreshWarning(for: spec)]).compactMap(
-      \.self)
-  }
+  private var poolWarnings: [Diagnostic] { statusFacts.poolHealth?.warnings ?? [] }
 
   private var upgradePlanWarnings: [Diagnostic] {
     report.upgradePlans.compactMap { plan in
@@ -283,10 +277,10 @@ extension HealthChecks {
     let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
     let rest = others.count > 5 ? " and \(others.count - 5) more" : ""
     // The default playbook may lack the role of the pools, so its plan would be empty.
+    let role: RoleSpec? = others.allSatisfy { $0.pool != nil } ? statusFacts.query.poolRole : nil
     let remedy: Remedy =
-      others.allSatisfy { $0.pool != nil }
-      ? "to replace pool instances, apply a playbook with the role \(LinodePoolRole.role.name)"
-      : "run \(.plan) to preview the upgrade"
+      role.map { "to replace pool instances, apply a playbook with the role \($0.name)" }
+      ?? "run \(.plan) to preview the upgrade"
     return Diagnostic(
       "\(pluralize(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(expected)",
       reason: listed + rest,

@@ -1,6 +1,4 @@
-import HelixCluster
-import HelixLinode
-import HelixLinodeAPI
+package import HelixCluster
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -23,7 +21,7 @@ struct StatusFacts: Sendable {
     var siteCheck: InstalledSiteCheck?
     var endpoint: EndpointRequest?
     var machine: MachineFacts?
-    var poolRecord: PoolRecord?
+    var poolHealth: PoolHealth?
   }
 
   let query: StatusQuery
@@ -99,10 +97,10 @@ struct StatusFacts: Sendable {
       siteCheck: isServer && query.readsActiveSite ? parseFact(InstalledSiteCheck.fact) : nil,
       endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { parseIfRequested($0) },
       machine: observation.value(of: MachineFacts.fact, on: member.host),
-      poolRecord: parseIfRequested(PoolRecord.fact) ?? nil)
+      poolHealth: query.poolHealthFact.flatMap { parseIfRequested($0) ?? nil })
   }
 
-  var poolRecord: PoolRecord? { cluster.servers.compactMap { hosts[$0.host]?.poolRecord }.first }
+  var poolHealth: PoolHealth? { cluster.servers.compactMap { hosts[$0.host]?.poolHealth }.first }
 
   /// The time of the newest S3 snapshot reported by any server.
   var latestUploadedSnapshotTime: Int? {
@@ -185,7 +183,11 @@ package struct StatusQuery: Sendable {
   ///
   /// Servers are queried even if they are not selected.
   let selectedHosts: Set<HostName>
-  let linode: LinodeSpec?
+  let pools: [AgentPools.Pool]
+  /// The role that applies the pools.
+  let poolRole: RoleSpec?
+  /// The fact that reads why pools do not scale; nil if there are none, or they are paused.
+  let poolHealthFact: Fact<PoolHealth?>?
   /// The active failover target, or nil at the primary site.
   ///
   /// Pools are paused while a failover target is active.
@@ -199,18 +201,19 @@ package struct StatusQuery: Sendable {
   ///
   /// - Throws: All errors in the cluster's configuration.
   package init(
-    _ spec: ClusterSpec, inventory: Inventory, shown: [HostName]
+    _ spec: ClusterSpec, inventory: Inventory, shown: [HostName],
+    pools provider: (any PoolProvider)?
   ) throws(Diagnostics) {
     cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     self.selectedHosts = Set(shown)
-    linode = inventory.linode
+    pools = inventory.primaryPools?.pools ?? []
+    poolRole = provider?.role
+    poolHealthFact = inventory.target == nil ? provider?.healthFact(in: inventory) : nil
     activeTarget = inventory.target
     targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }
     readsActiveSite =
       !targets.isEmpty && inventory.target == nil
   }
-
-  var pools: [LinodeSpec.Pool] { linode?.pools ?? [] }
 
   /// Whether to query the servers for their snapshot uploads to S3.
   var readsSnapshotUploads: Bool {
@@ -266,11 +269,11 @@ package struct StatusQuery: Sendable {
       reading.clusterState.map { $0.unreachableServers.isEmpty && $0.serversWithData.isEmpty }
       ?? false
     report.pools = pools.map { pool in
-      let nodes = reading.liveNodes.values.filter { $0.pool == pool.name.value }
+      let nodes = reading.liveNodes.values.filter { $0.pool == pool.name }
       return StatusReport.Pool(
-        name: pool.name.value, nodes: nodes.count, ready: nodes.count(where: \.isReady),
+        name: pool.name, nodes: nodes.count, ready: nodes.count(where: \.isReady),
         minimum: pool.minimum, maximum: pool.maximum, pausedBy: activeTarget,
-        stoppedBy: reading.poolRecord.flatMap { StatusReport.Pool.Stop(pool, $0) })
+        stoppedBy: reading.poolHealth?.stops[pool.name])
     }
     report.components = ComponentCauses(reading.apiFacts?.components ?? []).report
     report.latestSnapshot = reading.latestSnapshot(now: now)
@@ -287,17 +290,5 @@ package struct StatusQuery: Sendable {
     let hidden = Set(cluster.servers.filter { !selectedHosts.contains($0.host) }.map(\.nodeName))
     report.nodes.removeAll { hidden.contains($0.name) }
     return report
-  }
-}
-
-extension StatusReport.Pool.Stop {
-  fileprivate init?(_ pool: LinodeSpec.Pool, _ record: PoolRecord) {
-    if record.isStopped(pool.name.value) {
-      self = .failedJoins
-    } else if record.refreshError != nil, pool.isAutoscaled {
-      self = .linodeError
-    } else {
-      return nil
-    }
   }
 }

@@ -1,6 +1,4 @@
 import HelixCluster
-import HelixLinode
-import HelixLinodeAPI
 package import HelixModel
 package import HelixPlan
 
@@ -36,7 +34,7 @@ extension StatusQuery {
   private func objectRequests(for state: K3sHostState) -> [FactRequest] {
     [NodeList.requestWithoutArguments] + (state.apiIsReady ? [ClusterAPIFacts.fact.request] : [])
       + (readsSnapshotUploads ? [SnapshotUploadStatus.fact.request] : [])
-      + (pools.isEmpty || activeTarget != nil ? [] : [PoolRecord.fact.request])
+      + [poolHealthFact?.request].compactMap(\.self)
   }
 }
 

@@ -1,4 +1,4 @@
-import HelixCluster
+package import HelixCluster
 package import HelixModel
 
 /// The status of a cluster: its observed state and its problems.
@@ -29,7 +29,7 @@ package struct StatusReport: Sendable, Hashable {
   /// Nodes outside the inventory come last, sorted by name.
   package var nodes: [Node]
   package var upgradePlans: [UpgradePlanState]
-  /// The pools of linode.yaml, with their node counts in the cluster.
+  /// The declared pools, with their node counts in the cluster.
   package var pools: [Pool] = []
   /// The objects installed by the Flux and k3s controllers, or nil if there are none.
   package var components: Components?
@@ -120,13 +120,8 @@ extension StatusReport {
     package var maximum: Int
     /// The active failover target for which this pool is paused, or nil at the primary site.
     package var pausedBy: String?
-    package var stoppedBy: Stop?
-
-    /// The reason why a pool does not scale at the primary site.
-    package enum Stop: String, Sendable, Encodable {
-      case failedJoins = "failed-joins"
-      case linodeError = "linode-error"
-    }
+    /// The reason why the pool does not scale at the primary site.
+    package var stoppedBy: PoolHealth.Stop?
   }
 
   /// The cluster endpoint, which nodes use to register.

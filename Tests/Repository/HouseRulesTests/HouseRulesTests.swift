@@ -4,7 +4,7 @@ import Testing
 
 /// The directories of `Sources`, from the top layer to the bottom one.
 private let layers = [
-  "CLI", "Application", "Features", "Domain", "Input", "Access", "Syntax", "Engine",
+  "CLI", "Clouds", "Application", "Features", "Domain", "Input", "Access", "Syntax", "Engine",
 ]
 
 /// Maps each module name to the index of its layer in `layers`.
@@ -22,7 +22,7 @@ private let modules = layerOfModule.keys.filter { !$0.hasPrefix("C") }.sorted()
 private let pureModules: Set<String> = [
   "HelixInventory", "HelixPlaybooks", "HelixAdoption", "HelixAnsible", "HelixCluster", "HelixHost",
   "HelixK3s", "HelixK3sOps",
-  "HelixKubernetes", "HelixLinode",
+  "HelixKubernetes", "HelixVolumes",
   "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPackages", "HelixPlan", "HelixPreflight",
   "HelixRE2", "HelixRollout", "HelixSpec",
   "HelixStatus", "HelixTemplates", "HelixUpgradeController", "HelixYAML",
@@ -48,6 +48,19 @@ struct HouseRulesTests {
         for imported in file.lines.prefix(40).compactMap(importedModule) {
           #expect(
             layerOfModule[imported, default: .max] >= layer, "\(file.path) imports \(imported)")
+        }
+      }
+    }
+  }
+
+  @Test("below the clouds, only the inventory's types and parsers use a cloud's declarations")
+  func cloudsAreDetached() throws {
+    let clouds = try #require(layers.firstIndex(of: "Clouds"))
+    for (module, layer) in layerOfModule where layer > clouds {
+      guard !["HelixInventory", "HelixSpec"].contains(module) else { continue }
+      for file in try sources(of: module) {
+        for (number, line) in file.code.enumerated() {
+          #expect(!line.contains(/Linode[A-Z]|[a-z][.]linode\b/), "\(file.path):\(number + 1)")
         }
       }
     }

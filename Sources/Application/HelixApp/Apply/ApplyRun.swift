@@ -238,7 +238,7 @@ package struct ApplyRun: Sendable {
     let saved: SavedPlan? = try self.saved?.restoringPasswords(from: currentPlan)
       .resolvingAddresses(as: currentPlan).withAdvice(of: currentPlan)
     if let saved {
-      try saved.refuseIfAlreadyApplied(now: currentPlan)
+      try saved.refuseIfAlreadyApplied(now: currentPlan, pools: settings.catalogue.pools)
       try saved.refuseChangedFacts(now: currentPlan, key: session.fingerprints)
     }
     var sequence: PlanSequence = sequence

@@ -11,7 +11,7 @@ extension SavedPlan {
     guard !NumberedPasswords.ranges(in: Array(document)).isEmpty else { return document }
     // Keep the request, because `apply` would plan with its placeholders and write them to the hosts.
     var copy = self
-    copy.plan = try Self.decoder.decode(Plan.self, from: NumberedPasswords(plan).redactedJSON)
+    copy.plan = try decoder.decode(Plan.self, from: NumberedPasswords(plan).redactedJSON)
     return try copy.jsonDocument(commands)
   }
 
@@ -25,7 +25,7 @@ extension SavedPlan {
       json = json.replacing(placeholder, with: String(decoding: password, as: UTF8.self))
     }
     var copy = self
-    copy.plan = try Self.decoder.decode(Plan.self, from: Data(json.utf8))
+    copy.plan = try decoder.decode(Plan.self, from: Data(json.utf8))
     return copy
   }
 }

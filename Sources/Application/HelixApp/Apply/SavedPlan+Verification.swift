@@ -1,4 +1,4 @@
-import HelixLinode
+import HelixCluster
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -50,9 +50,12 @@ extension SavedPlan {
     }
   }
 
-  func refuseIfAlreadyApplied(now plan: Plan) throws {
-    let remaining = Set(plan.changes.filter(\.isDifference).map(\.address.mainPoolAddress))
-    let wanted = self.plan.pendingChanges.map(\.address.mainPoolAddress)
+  func refuseIfAlreadyApplied(now plan: Plan, pools: (any PoolProvider)?) throws {
+    func whole(_ address: ResourceAddress) -> ResourceAddress {
+      pools?.poolAddress(of: address) ?? address
+    }
+    let remaining = Set(plan.changes.filter(\.isDifference).map { whole($0.address) })
+    let wanted = self.plan.pendingChanges.map { whole($0.address) }
     guard !wanted.isEmpty, remaining.isDisjoint(with: wanted) else { return }
     throw Failure(
       .refused,
@@ -69,16 +72,5 @@ extension SavedPlan {
       throw staleFailure(
         [keyMismatchError(now: key)].compactMap(\.self) + changed.map(\.diagnostic))
     }
-  }
-}
-
-extension ResourceAddress {
-  /// The main address of a Linode pool, or `self` for any other resource.
-  ///
-  /// A pool has a second address for its machines with volumes. A new claim moves a machine to that address, so both
-  /// addresses count as one resource.
-  fileprivate var mainPoolAddress: ResourceAddress {
-    kind == LinodePool.kindWithVolumes
-      ? ResourceAddress(scope, kind: LinodePool.kind, name: name) : self
   }
 }

@@ -59,7 +59,7 @@ extension SavedPlan {
   /// Reads a saved plan.
   ///
   /// - Throws: `Diagnostics` if the file is not a plan, or has a format that this version does not support.
-  package static func read(path: String) throws -> SavedPlan {
+  package static func read(path: String, catalogue: Catalogue) throws -> SavedPlan {
     let data: Data
     do {
       guard let bytes = try LocalFile.read(path, limit: maximumMiB << 20) else {
@@ -91,7 +91,8 @@ extension SavedPlan {
         remedy: "update helix-infra, or run \(.plan)")
     }
     do {
-      return try decoder.decode(SavedPlan.self, from: data)
+      return try decoder(accepting: catalogue.cloudAPIs.map { $0.changeType })
+        .decode(SavedPlan.self, from: data)
     } catch {
       throw invalidPlanError(
         "\"\(path)\" is corrupt", reason: "parts of the saved plan are missing or malformed",
@@ -99,10 +100,20 @@ extension SavedPlan {
     }
   }
 
-  static var decoder: JSONDecoder {
+  private static func decoder(accepting types: [any ProviderChange.Type]) -> JSONDecoder {
     let decoder = JSONDecoder()
-    decoder.userInfo = AnyProviderChange.userInfo(accepting: Catalogue.providerChanges)
+    decoder.userInfo = AnyProviderChange.userInfo(accepting: types)
     return decoder
+  }
+
+  /// A decoder for an edited copy of this plan.
+  var decoder: JSONDecoder {
+    let instructions: [Instruction] = plan.graph.steps.flatMap { $0.instructions + $0.undo }
+    return Self.decoder(
+      accepting: instructions.compactMap { (instruction: Instruction) in
+        guard case .provider(let change) = instruction else { return nil }
+        return type(of: change.base)
+      })
   }
 
   /// Returns the plan with the current advice in each step that is otherwise unchanged.

@@ -3,8 +3,6 @@ import HelixArtifacts
 import HelixCluster
 import HelixHost
 import HelixK3s
-import HelixLinode
-import HelixLinodeAPI
 import HelixManifests
 import HelixModel
 package import HelixPlan
@@ -21,8 +19,8 @@ package struct CommandContext {
   private let secretsContext: SecretsContext
   let secrets: CombinedSecretStore
   private let artifacts: ReleaseArtifactStore
-  /// The Linode API client; nil if the project does not use Linode.
-  private var linode: LinodeClient?
+  /// The clients of the clouds whose facts the project needs, by their reserved host names.
+  private var clouds: [HostName: any CloudAPI] = [:]
   private var events: any EventSink
   private let warn: @Sendable (Diagnostic) -> Void
 
@@ -50,12 +48,18 @@ package struct CommandContext {
     artifacts = try ReleaseArtifactStore(
       origin: project.inventory.cluster?.k3s.artifacts ?? .releases,
       cache: ReleaseArtifactStore.defaultCache(environment: environment))
-    try connectToLinode()
+    clouds = try cloudClients(for: project.requiredFacts)
   }
 
-  private mutating func connectToLinode() throws {
-    guard project.requiredFacts[.linode] != nil, let spec = project.inventory.linode else { return }
-    linode = try LinodeClient(spec, secrets: secrets)
+  /// Returns `clouds`, and a new client for each other cloud that has requests.
+  private func cloudClients(for requests: [HostName: [FactRequest]]) throws
+    -> [HostName: any CloudAPI]
+  {
+    var clients = clouds
+    for api in project.catalogue.cloudAPIs where requests[api.host] != nil {
+      clients[api.host] = try clients[api.host] ?? api.init(project.inventory, secrets: secrets)
+    }
+    return clients
   }
 
   /// Returns the context for the next operation of the same command, with the same connections.
@@ -64,7 +68,7 @@ package struct CommandContext {
   {
     var next: CommandContext = self
     (next.project, next.events) = (try project.continuing(with: operation), events)
-    try next.connectToLinode()
+    next.clouds = try next.cloudClients(for: next.project.requiredFacts)
     return next
   }
 
@@ -73,10 +77,10 @@ package struct CommandContext {
     await connections.shells.checkSudoPasswords(on: project.ansibleHosts)
     var requests = project.requiredFacts
     for query in RootOnlyTasks(project.tasks).facts { requests[query.host]?.append(query.request) }
-    for host in requests.keys where host != .ansible && (host != .linode || linode == nil) {
+    for host in requests.keys where host != .ansible && clouds[host] == nil {
       requests[host]?.append(AppliedState.request)
     }
-    var observation = try await observe(requests, linode: linode, events: events)
+    var observation = try await observe(requests, events: events)
     if project.desired.needsIdentityCheck {
       observation.identities = try secretsContext.identityCheck(fingerprints)
     }
@@ -96,29 +100,31 @@ package struct CommandContext {
     return observation
   }
 
-  /// Reads facts from hosts and from Linode; without a client, a host named `linode` is an ordinary inventory host.
-  private func observe(
-    _ requests: [HostName: [FactRequest]], linode: LinodeClient?, events: any EventSink
-  )
-    async throws -> Observation
+  /// Reads facts from hosts and from clouds; without a client, a host with a cloud's name is an ordinary inventory host.
+  private func observe(_ requests: [HostName: [FactRequest]], events: any EventSink) async throws
+    -> Observation
   {
-    var requests = requests
-    let fromLinode: [FactRequest] = linode == nil ? [] : requests.removeValue(forKey: .linode) ?? []
-    async let answers = linode?.observe(fromLinode)
+    let clients: [HostName: any CloudAPI] = try cloudClients(for: requests)
+    async let answers = Self.observe(requests, through: clients)
     var observation = try await Observer(
       shells: connections.shells, key: fingerprints.key, events: events
     )
-    .observe(requests)
-    if let answers = await answers { observation.hosts[.linode] = answers }
+    .observe(requests.filter { clients[$0.key] == nil })
+    observation.hosts.merge(await answers) { $1 }
     return observation
+  }
+
+  private static func observe(
+    _ requests: [HostName: [FactRequest]], through clients: [HostName: any CloudAPI]
+  ) async -> [HostName: Observation.HostAnswers] {
+    var answers: [HostName: Observation.HostAnswers] = [:]
+    for (host, own) in requests { answers[host] = await clients[host]?.observe(own) }
+    return answers
   }
 
   /// Reads further facts without events, because the progress display has already counted the hosts.
   func observeQuietly(_ requests: [HostName: [FactRequest]]) async throws -> Observation {
-    let spec: LinodeSpec? = requests[.linode] == nil ? nil : project.inventory.linode
-    return try await observe(
-      requests, linode: try spec.map { try linode ?? LinodeClient($0, secrets: secrets) },
-      events: MultiplexEventSink([]))
+    try await observe(requests, events: MultiplexEventSink([]))
   }
 
   private func lookUpOptionalArtifacts(for observation: inout Observation) async throws {
@@ -223,7 +229,8 @@ package struct CommandContext {
     applied.missingRecordScripts = ServiceFiles.pendingRecordScripts(in: observation)
       .filter { selected.contains($0.key) }
     plan.warnings += project.managedFiles?.warnings(applied.recordedDigests) ?? []
-    applied.assignOrigins(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
+    applied.assignOrigins(
+      &plan, sources: project.digest, except: project.catalogue.selfDriftingTypes)
     return (plan, applied, observation, identity)
   }
 
@@ -299,7 +306,7 @@ package struct CommandContext {
   ) async -> RunSummary {
     var context = RunContext(
       shells: connections.shells, secrets: secrets, artifacts: artifacts,
-      providers: [.linode(linode)], merge: KubeconfigMerger().merge,
+      providers: clouds.values.map(\.handler), merge: KubeconfigMerger().merge,
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
     (context.commands, context.causes) = (commands, project.catalogue.causes)

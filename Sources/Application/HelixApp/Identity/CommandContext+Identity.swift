@@ -86,7 +86,7 @@ extension CommandContext {
         && evidence.state(of: host).map { $0.datastore != nil } ?? true
     }
     let needsHistory: Bool =
-      evidence.git != nil || !evidence.otherClusters.others.isEmpty || usesCloud
+      evidence.git != nil || !evidence.otherClusters.others.isEmpty || project.inventory.usesCloud
       || purpose == .removal || tokenMatches(spec, observation) == false
     let history = ClusterHistory(servers: servers, shells: connections.shells)
     async let runs: [RunExcerpt]? = needsHistory && !servers.isEmpty ? history.read().runs : nil

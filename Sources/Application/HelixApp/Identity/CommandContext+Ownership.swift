@@ -93,11 +93,10 @@ extension CommandContext {
       })
   }
 
-  var usesCloud: Bool { project.inventory.linode != nil || project.inventory.aws != nil }
-
   /// Returns an error if the cluster was renamed, unless the clouds report no resources with the old name.
   func renameError(_ evidence: IdentityEvidence) async throws -> Diagnostic? {
-    guard usesCloud, let old = evidence.recordedNames.last, old != evidence.name else { return nil }
+    guard project.inventory.usesCloud, let old = evidence.recordedNames.last, old != evidence.name
+    else { return nil }
     let queries = project.catalogue.cloudResources.flatMap { $0(project.inventory, old) }
     let requests = Dictionary(grouping: queries, by: \.host).mapValues { $0.map(\.fact.request) }
     let finding: String

@@ -40,7 +40,7 @@ extension SavedPlan {
       known[step.id.description] = step.id
     }
     guard !known.isEmpty, let key = CodingUserInfoKey.knownValues else { return self }
-    let decoder: JSONDecoder = Self.decoder
+    let decoder: JSONDecoder = self.decoder
     decoder.userInfo[key] = known
     return try decoder.decode(SavedPlan.self, from: JSONEncoder().encode(self))
   }

@@ -1,6 +1,5 @@
 package import HelixCluster
 import HelixInventory
-import HelixLinode
 import HelixManifests
 package import HelixModel
 package import HelixPlan
@@ -121,7 +120,7 @@ package struct Project {
       hosts = operation.connectsToHosts ? everyHost : []
     } else {
       try refuseEmptySelection(plays, request)
-      if plays.contains(where: { $0.roles.contains(LinodePoolRole.role.name) }) {
+      if let role = catalogue.pools?.role, plays.contains(where: { $0.roles.contains(role.name) }) {
         inventory.autoscalers = try autoscalerPrograms()
       }
       try buildKustomizations(for: plays.flatMap(\.roles), in: &inventory, reader: reader)

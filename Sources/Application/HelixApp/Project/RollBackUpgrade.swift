@@ -1,7 +1,6 @@
 package import HelixCluster
 import HelixK3s
 package import HelixK3sOps
-import HelixLinode
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -12,9 +11,13 @@ import HelixUpgradeController
 /// Its own plan only reads the cluster. Each phase is a plan of its own, and is empty if an earlier run has completed it.
 package struct RollBackUpgrade: ClusterOperation {
   private let request: RollbackRequest
+  private let pools: (any PoolProvider)?
   package let purpose = OperationPurpose.convergence
 
-  package init(_ request: RollbackRequest) { self.request = request }
+  package init(_ request: RollbackRequest, pools: (any PoolProvider)?) {
+    self.request = request
+    self.pools = pools
+  }
 
   package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
@@ -29,11 +32,12 @@ package struct RollBackUpgrade: ClusterOperation {
     let rollback = try UpgradeRollback(request, of: cluster, &facts)
     guard rollback.isNeeded else { return [] }
     let phases = RollbackPhases(rollback: rollback, spec: spec, inventory: inventory)
-    return try phases.servers + [
+    let last: [(any ClusterOperation)?] = try [
       phases.restartNodes,  // followed by the UpgradePlans with the old version
-      ResetPoolVersions(),
+      pools?.operation(.resetVersions),
       RollbackPhase([rollback.completion]),
     ]
+    return try phases.servers + last.compactMap(\.self)
   }
 }
 

@@ -52,11 +52,8 @@ package struct KnownSecrets {
   package var redactor: TextRedactor { TextRedactor(values: values) }
 
   static func names(usedBy inventory: Inventory) -> [SecretName] {
-    var names = (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets
-    for target in inventory.aws?.targets ?? [] {
-      names += target.k3s.entries.flatMap(\.value.namedSecrets)
-    }
-    if let token = inventory.linode?.token { names.append(token.value) }
+    let names =
+      (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets + inventory.cloudSecrets
     var manifests = inventory.cluster?.secrets?.bootstrap?.manifests ?? []
     manifests += inventory.cluster?.manifests?.objects.compactMap(\.secret) ?? []
     // Include the decoded form of each Secret's `data` values, because applications log the decoded form.

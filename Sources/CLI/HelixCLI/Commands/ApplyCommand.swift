@@ -48,7 +48,7 @@ struct ApplyCommand: AsyncParsableCommand {
       }
     }
     let saved = try await Console(options.cluster.common).reportingErrors { _ in
-      try SavedPlan.read(path: path)
+      try SavedPlan.read(path: path, catalogue: .all)
     }
     try await options.apply("apply", nil, saved: saved) { run in
       try rejectPlanningOptions(for: saved)

@@ -1,4 +1,6 @@
 import ArgumentParser
+import HelixAWS
+import HelixClusterRecord
 import HelixFailover
 
 /// The parent of the failover subcommands.

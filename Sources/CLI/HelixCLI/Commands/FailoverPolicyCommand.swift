@@ -1,5 +1,5 @@
 import ArgumentParser
-import HelixFailover
+import HelixAWS
 
 /// Prints the operator's IAM policy.
 struct FailoverPolicyCommand: AsyncParsableCommand {

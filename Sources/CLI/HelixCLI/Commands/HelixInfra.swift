@@ -1,6 +1,7 @@
 package import ArgumentParser
 import Glibc
 package import HelixApp
+import HelixFailover
 import HelixLinode
 import HelixModel
 import HelixRun
@@ -104,9 +105,5 @@ package struct HelixInfra: AsyncParsableCommand {
 
 extension Catalogue {
   /// Every feature of helix-infra.
-  package static let all: Catalogue = {
-    var catalogue: Catalogue = core.addingFailover()
-    catalogue.roles.append(TailscaleCheckRole.self)
-    return catalogue
-  }()
+  package static let all = core.addingLinode().addingFailover()
 }

@@ -145,7 +145,7 @@ struct ShowCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      let saved = try SavedPlan.read(path: plan)
+      let saved = try SavedPlan.read(path: plan, catalogue: .all)
       let console = console.suggesting(console.commands.applying(saved))
       guard !json else { return console.writeOutput(try saved.redactedDocument(console.commands)) }
       console.report(saved.plan.warnings)
@@ -287,7 +287,7 @@ extension Plan {
     _ plans: [String], _ options: PlanOptions, _ console: Console, warnsOfOtherRun: Bool = false
   ) async throws -> Plan {
     if let first = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(first) {
-      return try SavedPlan.read(path: first).plan
+      return try SavedPlan.read(path: first, catalogue: .all).plan
     }
     let session = try await options.context(playbooks: plans, events: Progress(console))
     var plan = try await session.plan().plan

@@ -61,7 +61,7 @@ struct ReportCommand: AsyncParsableCommand {
   }
 
   private func planPage(_ console: Console) throws -> (ReportPage, input: String) {
-    let saved = try SavedPlan.read(path: source)
+    let saved = try SavedPlan.read(path: source, catalogue: .all)
     let report = PlanReport(
       plan: saved.plan, hostCount: saved.hosts.count,
       estimate: RunEstimate(saved.plan, parallelism: ParallelismOptions.standard),

@@ -1,7 +1,6 @@
 import ArgumentParser
 import HelixApp
 import HelixK3sOps
-import HelixLinode
 
 /// Uninstalls k3s from all hosts and deletes the cluster.
 struct ResetCommand: AsyncParsableCommand {
@@ -43,7 +42,7 @@ struct ResetCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let reset = ResetCluster(snapshotDirectory: noSnapshot ? nil : copy, pools: LinodePoolCleanup())
+    let reset = ResetCluster(snapshotDirectory: noSnapshot ? nil : copy, pools: Catalogue.all.pools)
     try await options.apply("reset", reset) { run in
       run.asksForClusterName = true
       run.settings.overrides = token.overrides

@@ -50,7 +50,7 @@ struct StatusCommand: AsyncParsableCommand {
         throw Diagnostics(Self.noClusterError(in: selection.inventory.directory))
       }
       let query = try StatusQuery(
-        cluster, inventory: selection.inventory, shown: selection.names)
+        cluster, inventory: selection.inventory, shown: selection.names, pools: Catalogue.all.pools)
       let progress = Progress(console)
       let observation = try await HostConnections(
         selection.inventory, only: Set(selection.inventory.clusterMembers), connection.settings()

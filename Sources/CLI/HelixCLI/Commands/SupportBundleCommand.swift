@@ -54,7 +54,8 @@ struct SupportBundleCommand: AsyncParsableCommand {
       guard let cluster = selection.inventory.cluster else {
         throw Diagnostics(StatusCommand.noClusterError(in: selection.inventory.directory))
       }
-      let collector = try SupportCollector(cluster, selection, renderer: SupportBundleText())
+      let collector = try SupportCollector(
+        cluster, selection, pools: Catalogue.all.pools, renderer: SupportBundleText())
       let now = SystemClock().wallTime
       let name =
         "support-bundle-\(UTCTimestamp.compactText(milliseconds: now))"

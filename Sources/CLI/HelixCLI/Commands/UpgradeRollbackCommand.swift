@@ -42,7 +42,9 @@ struct UpgradeRollbackCommand: AsyncParsableCommand {
     let request = RollbackRequest(
       snapshot: snapshot, sha256: try snapshot.flatMap(EtcdRestoreCommand.checksum),
       allowsNewerVersion: anyRelease, now: Int(Date().timeIntervalSince1970))
-    try await options.apply("upgrade rollback", RollBackUpgrade(request)) {
+    try await options.apply(
+      "upgrade rollback", RollBackUpgrade(request, pools: Catalogue.all.pools)
+    ) {
       $0.settings.overrides = allowOutdatedCheckout ? [.outdatedCheckout] : []
     }
   }

@@ -1,3 +1,4 @@
+import HelixClusterRecord
 import HelixModel
 import HelixApp
 import HelixFailover

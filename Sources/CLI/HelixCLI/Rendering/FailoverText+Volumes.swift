@@ -1,6 +1,7 @@
 import HelixApp
 import HelixFailover
 import HelixModel
+import HelixVolumes
 
 /// The lists of volumes, and the age of their data.
 extension FailoverText {

@@ -1,8 +1,10 @@
 import HelixApp
+import HelixClusterRecord
 import HelixFailover
 import HelixModel
 import HelixPlan
 import HelixSpec
+import HelixVolumes
 
 /// Renders the output of the failover commands, except for plans.
 struct FailoverText {

@@ -138,7 +138,7 @@ extension StatusText {
       let stop =
         switch pool.stoppedBy {
         case .failedJoins: ", stopped after failed joins"
-        case .linodeError: ", stopped by an error of the Linode API"
+        case .apiError: ", stopped by an error of the Linode API"
         case nil: ""
         }
       let text = "\(pool.name): \(ready) (min \(pool.minimum), max \(pool.maximum))\(stop)"

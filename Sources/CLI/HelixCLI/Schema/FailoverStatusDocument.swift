@@ -2,6 +2,7 @@ import HelixFailover
 import HelixInventory
 import HelixModel
 import HelixSpec
+import HelixVolumes
 
 /// The line that `failover status --json` prints for one target.
 struct FailoverStatusDocument: Encodable {

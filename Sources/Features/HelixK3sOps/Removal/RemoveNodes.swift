@@ -33,7 +33,7 @@ package struct RemoveNodes: ClusterOperation {
 
     let recovery = QuorumRecovery(
       cluster: cluster, lostNodeNames: names, location: spec.name.location,
-      cloudAgents: CloudAgents(inventory))
+      cloudAgents: inventory.sitePools)
     let recoverQuorum = isLost ? [recovery] : []
     let repointRemainingNodes = all.filter { !leavingNames.contains($0.name) }
       .map { K3sServerURL(node: $0, leavingNodeNames: leavingNames) }

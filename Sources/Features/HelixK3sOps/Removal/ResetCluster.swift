@@ -10,10 +10,10 @@ package struct ResetCluster: ClusterOperation {
 
   /// The local directory for the final snapshot, or nil to skip the snapshot.
   let snapshotDirectory: String?
-  let pools: any PoolCleanup
+  let pools: (any PoolProvider)?
   package let purpose = OperationPurpose.removal
 
-  package init(snapshotDirectory: String?, pools: any PoolCleanup) {
+  package init(snapshotDirectory: String?, pools: (any PoolProvider)?) {
     self.snapshotDirectory = snapshotDirectory
     self.pools = pools
   }
@@ -27,23 +27,17 @@ package struct ResetCluster: ClusterOperation {
         cluster: cluster, name: Self.snapshotName, copyDirectory: $0, isFinalSnapshot: true)
     }
     let saved = snapshot.map { [$0.address] } ?? []
-    let poolCheck = pools.emptinessCheck(of: cluster)
+    let cleanup = pools?.resetResources(of: cluster, in: inventory)
+    let poolChecks: [any Resource] = cleanup.map { [$0.check] } ?? []
     let nodes = cluster.nodes(at: spec.name.location, for: .apply)
     // Agents are uninstalled first: without servers they would retry their connection forever.
     let agents = nodes.filter { $0.role == .agent }.map {
-      Uninstallation(node: $0, after: saved + [poolCheck.address])
+      Uninstallation(node: $0, after: saved + poolChecks.map(\.address))
     }
     let servers = nodes.filter { $0.role == .server }.map {
       Uninstallation(node: $0, after: saved + agents.map(\.address))
     }
-    let autoscalers = pools.autoscalerRemovals(of: cluster, in: inventory)
-    return (snapshot.map { [$0] } ?? []) + [poolCheck] + autoscalers + agents + servers
+    let autoscalers: [any Resource] = cleanup?.removals ?? []
+    return (snapshot.map { [$0] } ?? []) + poolChecks + autoscalers + agents + servers
   }
-}
-
-/// Checks and cleans up autoscaled node pools during a cluster reset.
-package protocol PoolCleanup: Sendable {
-  /// Returns a resource that refuses the reset while pools have machines.
-  func emptinessCheck(of cluster: K3sCluster) -> any Resource
-  func autoscalerRemovals(of cluster: K3sCluster, in inventory: Inventory) -> [any Resource]
 }

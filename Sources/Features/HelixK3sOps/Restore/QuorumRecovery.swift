@@ -13,7 +13,7 @@ struct QuorumRecovery: Resource {
   let cluster: K3sCluster
   let lostNodeNames: [String]
   let location: SourceLocation
-  var cloudAgents: CloudAgents?
+  var cloudAgents: AgentPools?
 
   private var restore: SnapshotRestore {
     var restore = SnapshotRestore(

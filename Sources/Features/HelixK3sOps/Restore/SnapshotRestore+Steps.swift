@@ -171,7 +171,7 @@ extension SnapshotRestore {
   ///
   /// A Node is stale if another machine now has its name, or if it is both unreachable and absent from the inventory.
   func deleteStaleNodes(on host: HostName, _ peers: Peers) -> [Step] {
-    let keptLabel: String = keepsPoolNodes ? CloudAgents.poolLabel : cloudAgents?.label ?? ""
+    let keptLabel: String = keepsPoolNodes ? AgentPools.poolLabel : cloudAgents?.label ?? ""
     let script = renderScript(
       .restoreDeleteNodes(
         machines: peers.machines.map { "\($0.name) \($0.id)" }.joined(separator: "\n"),

@@ -43,7 +43,7 @@ extension SnapshotRestore {
     let declared = Set(cluster.members.map(\.nodeName))
     let dropped = clusterState.nodes.filter { (node, live) -> Bool in
       guard declared.contains(node) else {
-        let isKept = live.pool != nil && cloudAgents?.label == CloudAgents.poolLabel
+        let isKept = live.pool != nil && cloudAgents?.label == AgentPools.poolLabel
         return !(live.isReporting || isKept) || cluster.lostNodes.names.contains(node)
       }
       return !live.machineID.isEmpty

@@ -3,6 +3,7 @@ import HelixK3s
 package import HelixModel
 package import HelixPlan
 import HelixRollout
+import HelixSpec
 
 /// Restores a cluster from a snapshot; `steps` lists the phases.
 ///
@@ -20,7 +21,7 @@ package struct SnapshotRestore: Resource {
   package let location: SourceLocation?
   /// The instructions to run as soon as the restored API is ready.
   package var beforeFirstWrite: [Instruction] = []
-  /// Whether to keep the unreachable nodes of Linode pools, whose machines are started later.
+  /// Whether to keep the unreachable nodes of pools, whose machines are started later.
   ///
   /// A pool machine cannot rejoin without its Node. Its join token has expired, and k3s accepts its client certificate
   /// only while the Node exists (k3s pkg/nodepassword, `verifyNode`).
@@ -28,7 +29,7 @@ package struct SnapshotRestore: Resource {
   /// Whether a running cluster is stopped for a snapshot in S3 that could not be verified.
   var allowsUnverified = false
   /// The agents outside the inventory, whose Nodes are kept even if they reconnect late.
-  var cloudAgents: CloudAgents?
+  var cloudAgents: AgentPools?
   /// The upgrade that this restore undoes, in which case it also replaces the binaries.
   var rollback: UpgradeRollback?
 
@@ -70,7 +71,7 @@ package struct SnapshotRestore: Resource {
     /// The servers that an interrupted restore has left with the replaced data.
     var staleServers: [HostName] = []
     /// The agents outside the inventory, if they may have volumes that the restored data lacks.
-    var endangeredAgents: CloudAgents?
+    var endangeredAgents: AgentPools?
     /// The update of the restored server's Node, which has the address of the machine that it had in the snapshot.
     var addressUpdate: NodeAddressUpdate?
     /// The servers that the same command rejoins, before it restarts the containers; nil if the next apply does both.

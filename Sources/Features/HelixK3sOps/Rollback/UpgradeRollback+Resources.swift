@@ -31,7 +31,7 @@ extension UpgradeRollback {
       cluster: cluster, name: snapshot ?? "", sha256: request.sha256,
       allowsNewerVersion: request.snapshot == nil || request.allowsNewerVersion,
       part: snapshot == nil ? .start : .whole, location: cluster.version.location)
-    (restore.cloudAgents, restore.rollback) = (CloudAgents(inventory), self)
+    (restore.cloudAgents, restore.rollback) = (inventory.sitePools, self)
     restore.beforeFirstWrite = [beforeFirstWrite]
     guard snapshot != nil, let kubeconfig = RestoredKubeconfig(after: restore) else {
       return [restore]

@@ -86,7 +86,7 @@ package struct RestoreSnapshot: ClusterOperation {
     var restore = SnapshotRestore(
       cluster: try K3sCluster(spec, inventory: inventory, managed: []), name: name, sha256: sha256,
       allowsNewerVersion: allowsNewerVersion, location: spec.name.location)
-    restore.cloudAgents = CloudAgents(inventory)
+    restore.cloudAgents = inventory.sitePools
     restore.allowsUnverified = allowsUnverified
     return restore
   }

@@ -190,7 +190,7 @@ struct DriftOriginTests {
     var plan = try fixturePlan("fresh-three-servers-four-agents")
     let records = recordsAfterApplying(plan, sources: "files")
     appliedState(records).assignOrigins(
-      &plan, sources: "files", except: Catalogue.selfDriftingTypes)
+      &plan, sources: "files", except: Catalogue.all.selfDriftingTypes)
     let change = try #require(plan.pendingChanges.first { $0.address == .kubeconfig })
     #expect(change.origin == nil)
   }

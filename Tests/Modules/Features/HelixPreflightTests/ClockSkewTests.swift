@@ -33,7 +33,8 @@ struct ClockSkewTests {
     for (host, answer) in zip(hosts, answers) {
       observation.hosts[host] = .answered(["k3s-clock": FactAnswer(status: 0, output: answer)])
     }
-    let query = try StatusQuery(#require(inventory.cluster), inventory: inventory, shown: hosts)
+    let query = try StatusQuery(
+      #require(inventory.cluster), inventory: inventory, shown: hosts, pools: nil)
     return StatusFacts(query, observation).report(now: Self.requestTime)
   }
 

@@ -38,7 +38,7 @@ struct StatusPoolTests {
   func expiredToken() throws {
     let status = try report(
       record: #"{"autoscaler.refresh-error":"Linode rejected the API token"}"#)
-    #expect(status.pools.map(\.stoppedBy) == [.linodeError])
+    #expect(status.pools.map(\.stoppedBy) == [.apiError])
     let text = StatusText().render(status)
     #expect(text.contains("why: Linode rejected the API token") && text.contains("linode-token"))
   }

@@ -44,7 +44,9 @@ extension K3sCaseCluster {
   /// Otherwise, the roles implied by the cluster definition are applied to `hosts`.
   func desired(hosts: [HostName]) throws -> DesiredState {
     if let operation {
-      return DesiredState(stages: [try Catalogue.core.stage("k3s", of: operation, inventory)])
+      return DesiredState(stages: [
+        try Catalogue.core.addingLinode().stage("k3s", of: operation, inventory)
+      ])
     }
     let role =
       !pools.isEmpty
@@ -57,7 +59,7 @@ extension K3sCaseCluster {
         role: role, hosts: hosts, earlier: role == roles[0] ? [:] : [roles[0]: hosts],
         given: additionalRoles.union(roles), location: placeholderLocation)
       return Stage.Item(
-        resources: try Catalogue.core.resources(for: call, inventory: inventory))
+        resources: try Catalogue.core.addingLinode().resources(for: call, inventory: inventory))
     }
     return DesiredState(stages: [Stage(title: "k3s", items: items)])
   }

@@ -166,14 +166,15 @@ struct K3sCaseCluster: Sendable {
     case "reboot": operation = RestartNodes(pattern: rest[0], mode: .reboot)
     case "defragment": operation = DefragmentEtcd()
     case "reset":
-      operation = ResetCluster(snapshotDirectory: rest.first, pools: LinodePoolCleanup())
+      operation = ResetCluster(snapshotDirectory: rest.first, pools: LinodePoolProvider())
     case "restore":
       operation = RestoreSnapshot(
         name: rest[0], sha256: rest.dropFirst().first, allowsNewerVersion: false)
     case "rollback":
       operation = RollBackUpgrade(
         RollbackRequest(
-          snapshot: rest.first, sha256: nil, allowsNewerVersion: false, now: 1_700_007_200))
+          snapshot: rest.first, sha256: nil, allowsNewerVersion: false, now: 1_700_007_200),
+        pools: LinodePoolProvider())
     case "kubeconfig":
       kubeconfig = KubeconfigSpec(
         path: Located(rest[0], at: placeholderLocation), merge: rest.contains("merge"))

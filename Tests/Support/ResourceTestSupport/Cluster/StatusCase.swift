@@ -1,4 +1,5 @@
 package import Foundation
+@testable import HelixLinode
 package import HelixModel
 package import HelixPlan
 import HelixSpec
@@ -161,7 +162,8 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     var spec = self.spec
     spec.upgrade = upgrade
     spec.k3s.usesVirtualIP = usesVirtualIP
-    return try StatusQuery(spec, inventory: inventory, shown: limit ?? hosts.map(\.name))
+    return try StatusQuery(
+      spec, inventory: inventory, shown: limit ?? hosts.map(\.name), pools: LinodePoolProvider())
   }
 
   private func pool(_ name: String) -> LinodeSpec.Pool {

@@ -3,6 +3,7 @@ import Foundation
 import HelixCluster
 import HelixK3s
 @testable import HelixKubernetes
+import HelixLinode
 import HelixModel
 import HelixPlan
 import HelixRollout
@@ -152,8 +153,9 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       RoleCall(
         role: role, hosts: hosts, earlier: earlier, given: given, location: placeholderLocation)
     }
-    let k3s = try Catalogue.core.resources(for: call(K3sRole.role.name, [:]), inventory: inventory)
-    let upgrade = try Catalogue.core.resources(
+    let k3s = try Catalogue.core.addingLinode().resources(
+      for: call(K3sRole.role.name, [:]), inventory: inventory)
+    let upgrade = try Catalogue.core.addingLinode().resources(
       for: call(SystemUpgradeRole.role.name, isFresh ? [K3sRole.role.name: hosts] : [:]),
       inventory: inventory)
     let title = "upgrade"

@@ -19,7 +19,8 @@ struct FactScriptSizeTests {
         playbooks: ["\(repository.path)/playbooks/site.yaml"]),
       catalogue: .all, reader: DiskSourceReader())
     let status = try StatusQuery(
-      try #require(project.inventory.cluster), inventory: project.inventory, shown: project.hosts)
+      try #require(project.inventory.cluster), inventory: project.inventory, shown: project.hosts,
+      pools: nil)
     let (planSize, statusSize) = (
       try size(of: project.desired.requiredFacts), try size(of: status.requiredFacts)
     )

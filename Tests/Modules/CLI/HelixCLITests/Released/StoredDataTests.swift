@@ -1,10 +1,10 @@
 import Foundation
+@testable import HelixClusterRecord
 import HelixModel
 import TestSupport
 import Testing
 
 @testable import HelixApp
-@testable import HelixFailover
 @testable import HelixRun
 
 /// Reads each stored file in Tests/Released, and compares what was read with the whole file.
@@ -49,7 +49,7 @@ struct StoredDataTests {
 
   @Test("a saved plan keeps every change and step", arguments: files(/saved\.plan$/))
   func savedPlan(file: String) throws {
-    let saved = try SavedPlan.read(path: path(file))
+    let saved = try SavedPlan.read(path: path(file), catalogue: .all)
     #expect(try lostValues(of: contents(file), in: saved).prefix(10) == [])
     let shown = try HelixCommand(in: Self.root).require("graph", file).output
     #expect(saved.plan.graph.steps.filter { !shown.contains("\($0.id)") }.isEmpty)

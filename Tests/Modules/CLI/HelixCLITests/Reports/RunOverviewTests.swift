@@ -130,7 +130,7 @@ struct RunOverviewTests {
     let events = try rollbackEvents(arguments: ["--inventory", "staging"], remedy: remedy)
     try folder.write(ExampleRollout.record(events), to: "run.jsonl")
     try folder.write(ExampleRollout(nodes: 3).savedPlanText(), to: "next.plan")
-    var saved = try SavedPlan.read(path: folder.file("next.plan"))
+    var saved = try SavedPlan.read(path: folder.file("next.plan"), catalogue: .all)
     saved.request.inventory = "staging"
     saved.plan.warnings = [Diagnostic("warning", remedy: remedy, severity: .warning)]
     try folder.write(String(decoding: saved.jsonDocument(), as: UTF8.self), to: "next.plan")

@@ -28,7 +28,7 @@ struct PlaintextPasswordTests {
       key: KeyedFingerprinter(key: SecretValue("k"), secrets: FolderSecretStore(folder: "secrets"))
     ).redactedDocument()
     #expect(!String(decoding: document, as: UTF8.self).contains("canary"))
-    return try SavedPlan.decoder.decode(SavedPlan.self, from: document)
+    return try JSONDecoder().decode(SavedPlan.self, from: document)
   }
 
   @Test(

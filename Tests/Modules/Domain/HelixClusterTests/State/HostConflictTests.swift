@@ -10,7 +10,8 @@ struct HostConflictTests {
   private func statusProblems(_ scenario: K3sScenario) throws -> [Diagnostic] {
     let inventory = scenario.cluster.inventory
     let query = try StatusQuery(
-      #require(inventory.cluster), inventory: inventory, shown: inventory.hosts.map(\.name))
+      #require(inventory.cluster), inventory: inventory, shown: inventory.hosts.map(\.name),
+      pools: nil)
     let observation = try scenario.cluster.observation { scenario.answers["\($0)/\($1.rawValue)"] }
     return query.report(observation, now: 1_700_000_000).problems
   }

@@ -1,4 +1,5 @@
 import HelixCluster
+@testable import HelixClusterRecord
 @testable import HelixFailover
 import HelixModel
 import HelixPlan

@@ -1,5 +1,6 @@
 import Foundation
 @testable import HelixApp
+@testable import HelixClusterRecord
 @testable import HelixFailover
 import HelixK3s
 import HelixModel

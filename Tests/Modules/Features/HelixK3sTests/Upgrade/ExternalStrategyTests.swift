@@ -1,3 +1,4 @@
+@testable import HelixClusterRecord
 @testable import HelixFailover
 import HelixModel
 import HelixPlan

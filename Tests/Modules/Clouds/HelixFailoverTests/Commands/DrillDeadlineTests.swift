@@ -1,0 +1,179 @@
+import Foundation
+@testable import HelixAWS
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+/// Kills drills against moto, and then runs the schedules that they have left.
+@Suite("the deadline of a drill", .needsMoto)
+struct DrillDeadlineTests: AWSShell {
+  private static let targets = [
+    "ec2": "platform: ec2, agents: 1, snapshot-bucket: backups",
+    "ecs": "platform: ecs, unisolated-drills: true, services: { page: { image: a, count: 2 } }",
+    "eks": "platform: eks, version: '1.35', velero-bucket: backups, autoscale: { max: 2 },"
+      + " manifests: [velero.yaml], restore: { velero: { schedule: daily }, namespaces: [shop] }",
+  ]
+  private let project: FailoverProject
+
+  init() throws { project = try FailoverProject() }
+
+  func shell(_ script: String) throws -> ProcessResult {
+    try run(
+      "/bin/sh", ["-c", script], in: URL(filePath: project.folder.path),
+      environment: project.environment)
+  }
+
+  private func declare(_ target: String) throws {
+    let text = project.folder.text(of: "inventory/aws.yaml")
+    let common = try #require(text.components(separatedBy: "targets:").first)
+    try project.folder.write("\(common)targets: { spare: { \(target) } }", to: "inventory/aws.yaml")
+    try project.folder.write(
+      "- { hosts: localhost, roles: [helix.infra.aws_failover] }", to: "playbooks/site.yaml")
+    try project.writePolicy()
+  }
+
+  private func deploy(_ platform: String) throws {
+    try declare(try #require(Self.targets[platform]))
+    try project.helix.require("apply", "--auto-approve")
+    try project.uploadSnapshot("home", hoursAgo: 0)
+    try project.write { _ in }
+  }
+
+  private func usePolicyWithoutSchedules() throws {
+    let policy = project.folder.text(of: "policy.json")
+    try #require(policy.contains("scheduler:*Schedule"))
+    try project.folder.write(
+      policy.replacing("scheduler:*Schedule", with: "sts:GetCallerIdentity"), to: "policy.json")
+  }
+
+  /// Runs a failover command, and kills it as soon as it has started two machines or tasks.
+  private func killAfterStart(_ command: String) throws {
+    try project.folder.program(
+      """
+      #!/bin/sh
+      PATH=${PATH#*:}
+      aws "$@" || exit
+      case $* in
+      *' --desired-capacity 1') echo >>started ;;
+      *' --desired-count 2') printf '\\n\\n' >>started ;;
+      *) exit 0 ;;
+      esac
+      [ "$(wc -l <started)" -lt 2 ] || kill -KILL "$(cat pid)"
+
+      """, "killer/aws")
+    let result = try shell(
+      "rm -f started; PATH=$PWD/killer:$PATH; echo $$ >pid; exec \(helixInfra) failover \(command) spare --auto-approve"
+    )
+    try #require(result.status != 0 && (try size()) == 2, "\(result.all)")
+  }
+
+  /// Returns the desired number of machines or tasks.
+  private func size() throws -> Int {
+    let groups = try project.aws(
+      "autoscaling", "describe-auto-scaling-groups", "--query",
+      "sum(AutoScalingGroups[].DesiredCapacity)")
+    let tasks = try shell(
+      "aws ecs describe-services --cluster helix-home-spare --services page --query 'sum(services[].desiredCount)'"
+    ).output
+    return [groups, tasks].compactMap { Int($0.trimmingCharacters(in: .newlines)) }.reduce(0, +)
+  }
+
+  /// Returns the result of each schedule that is due after the given time.
+  private func pass(minutes: Int) throws -> [String] {
+    let program = repository.appending(path: "Tests/Support/Doubles/AWS/run-schedules").path
+    let result = try shell("STRICT_AWS_POLICY= '\(program)' \(minutes * 60)")
+    try #require(result.status == 0, "\(result.all)")
+    return result.output.split(separator: "\n").map(String.init)
+  }
+
+  @Test(
+    "stops a drill that is killed right after it starts its machines", .long,
+    arguments: ["ec2", "ecs"])
+  func stopsKilledDrill(platform: String) throws {
+    try deploy(platform)
+    try killAfterStart("drill")
+    #expect(try pass(minutes: 50) == [])
+    #expect(try Set(pass(minutes: 61)) == ["sent"])
+    #expect(try size() == 0)
+  }
+
+  @Test(
+    "never stops a failover after a killed drill, even if the operator may not delete schedules",
+    .long, arguments: ["ec2", "ecs"], [true, false])
+  func sparesFailover(platform: String, mayDelete: Bool) throws {
+    try deploy(platform)
+    try killAfterStart("drill")
+    if !mayDelete { try usePolicyWithoutSchedules() }
+    try killAfterStart("apply")
+    #expect(try Set(pass(minutes: 600)) == (mayDelete ? [] : ["denied"]))
+    #expect(try size() == 2)
+  }
+
+  @Test("starts no drill whose deadline is denied", .long, arguments: ["ec2", "ecs"])
+  func deniedDeadline(platform: String) throws {
+    try deploy(platform)
+    try usePolicyWithoutSchedules()
+    let drill = try shell("\(helixInfra) failover drill spare --auto-approve")
+    #expect(drill.status != 0 && drill.errors.contains("failover policy"), "\(drill.all)")
+    #expect(!drill.errors.contains("== start"), "\(drill.all)")
+  }
+
+  @Test("a drill postpones the deadline from its start", .long)
+  func postpones() throws {
+    try deploy("ecs")
+    try killAfterStart("drill")
+    let shorten = """
+      name=$(aws scheduler list-schedules --query 'Schedules[0].Name' --output text)
+      aws scheduler update-schedule --name "$name" --flexible-time-window Mode=OFF \
+        --schedule-expression 'at(2020-01-01T00:00:00)' \
+        --target "$(aws scheduler get-schedule --name "$name" --query Target)"
+      """
+    try #require(try shell(shorten).status == 0)
+    // The new service ends the drill before it sets a deadline, so only the renewal can postpone it.
+    try declare("platform: ecs, unisolated-drills: true, services: { new: { image: a } }")
+    #expect(try shell("\(helixInfra) failover drill spare --auto-approve").status == 4)
+    #expect(try pass(minutes: 50) == [])
+    #expect(try pass(minutes: 61) == ["sent"])
+  }
+
+  @Test("stops the fixed nodes of EKS before the elastic ones, unless it is removed", .long)
+  func nodeGroups() throws {
+    try deploy("eks")
+    var target = VolumeCluster.target(nil)
+    (target.name.value, target.platform) = ("spare", .eks)
+    let deadline = DrillDeadline(
+      template: TargetTemplate(target: target, spec: AWSSpec(targets: [target]), cluster: "home"))
+    func groups() throws -> [DrillDeadline.Group] {
+      try deadline.groupsFact.parse(try answer(deadline.groupsFact.request))
+    }
+    func perform(_ instructions: [Instruction]) throws {
+      for instruction in instructions {
+        let script =
+          switch instruction {
+          case .run(let script): script
+          case .wait(let wait): wait.script
+          default: "false"
+          }
+        let result = try shell(script)
+        try #require(result.status == 0, "\(result.all)")
+      }
+    }
+    try perform(deadline.setInstructions(for: groups()))
+    #expect(try pass(minutes: 61) == ["sent"])
+    #expect(try pass(minutes: 80) == ["sent", "sent"])
+    try usePolicyWithoutSchedules()
+    try perform(deadline.removalInstructions(for: groups()))
+    #expect(try pass(minutes: 80) == ["denied", "denied"])
+  }
+
+  @Test("refuses a drill that is not isolated, unless aws.yaml accepts that")
+  func refusesUnisolatedDrill() throws {
+    for target in [Self.targets["eks"] ?? "", "platform: ecs, services: { page: { image: a } }"] {
+      try declare(target)
+      let drill = try project.helix("failover", "drill", "spare", "--auto-approve")
+      #expect(drill.status == 4 && drill.errors.contains("unisolated-drills: true"), "\(drill.all)")
+    }
+  }
+}
