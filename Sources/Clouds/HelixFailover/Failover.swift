@@ -122,7 +122,7 @@ package struct Failover: TargetFailover {
     } _: { move, sites in
       sites.outline = outline
       if destination != .home {
-        try await home.drillDeadline(of: target).remove(with: sites.runner)
+        try await home.drillDeadline(of: target).revoke(with: sites.runner)
       }
       try await move.fence(situation.unexpectedlyRunningSites(except: destination))
       try await move.run(to: destination, from: outline.origin, backup: outline.backup)
@@ -188,7 +188,9 @@ package struct Failover: TargetFailover {
       $0.updateCAHash(reported: caHashes)
       $0.beginDrill(at: name)
     } _: { move, sites in
-      try await home.drillDeadline(of: target).postpone { try await move.drill(snapshot, at: name) }
+      try await home.postponeDeadlines(of: sites.siteTargets.map(sites.failoverTarget)) {
+        try await move.drill(snapshot, at: name)
+      }
       restored = sites.selectedCoverage
     }
     ui.show(.drilled(target: name, RecoveryPoint(snapshot, restored, target.target), phases))

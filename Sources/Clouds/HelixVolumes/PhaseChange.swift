@@ -12,7 +12,7 @@ package struct PhaseChange: Resource, ClusterOperation {
   package let type: String
   package let title: String
   package let host: HostName
-  var fields: [FieldChange] = []
+  package var fields: [FieldChange] = []
   package let reason: String
   package let instructions: [Instruction]
   /// The timeout in seconds, in addition to the timeouts of the waits.

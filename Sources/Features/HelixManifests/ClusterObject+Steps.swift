@@ -97,7 +97,7 @@ extension ClusterObject {
     }
     let rollout =
       options.waitsUntilReady ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
-    if waitsAgain, rollout?.check == .chart {
+    if waitsAgain, HelmChartSpec.isHelmChart(manifest) {
       instructions.append(FailedRelease.restartJob(of: manifest))
     }
     let until = rollout.map { " and wait until it \($0.check.awaitedState)" } ?? ""

@@ -187,7 +187,7 @@ package struct ClusterObject: Resource {
   private func releaseStatus(_ facts: inout FactReader, on host: HostName) throws(Diagnostic)
     -> String?
   {
-    guard rollout?.check == .chart else { return nil }
+    guard HelmChartSpec.isHelmChart(manifest) else { return nil }
     let releases: HelmReleases = try facts.read(HelmReleases.fact, on: host)
     return releases.undeployedStatus(of: manifest)
   }

@@ -189,7 +189,7 @@ struct FailoverDrillCommand: AsyncParsableCommand {
 
       Before any pod starts in the copy, the drill disables workloads that could affect \
       production: Flux, Argo CD, external-dns, tunnels, autoscalers, backups, all Jobs and \
-      CronJobs, and the Deployments listed under `quiet` in aws.yaml. At an ec2 target, a firewall \
+      CronJobs, and the workloads listed under `quiet` in aws.yaml. At an ec2 target, a firewall \
       also blocks connections from pods to anything outside the cluster and `drill-egress`, and \
       workloads with host networking or network volumes are stopped.
 

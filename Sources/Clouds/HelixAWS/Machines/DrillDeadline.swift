@@ -48,10 +48,13 @@ package struct DrillDeadline {
       awsCLI: awsCLI)
   }
 
-  /// Returns the instructions that schedule the groups, and then allow the schedules to change them.
-  package func setInstructions(for groups: [Group]) -> [Instruction] {
+  package func scheduleInstructions(for groups: [Group]) -> [Instruction] {
     groups.map { .run(titled: "schedule the stop of \($0.name)", scheduleScript(for: $0)) }
-      + groups.map { awsInstruction("tag \($0.name)", tagCommand(for: $0)) }
+  }
+
+  /// Returns the instructions that allow the schedules to change the groups.
+  package func tagInstructions(for groups: [Group]) -> [Instruction] {
+    groups.map { awsInstruction("tag \($0.name)", tagCommand(for: $0)) }
   }
 
   /// Returns the instructions that revoke the schedules' access, delete them, and confirm that no tag is left.
@@ -59,15 +62,15 @@ package struct DrillDeadline {
     let isRemoved: String = renderScript(
       """
       groups=$(\(renderScript(groupsScript))
-      ) && ! printf '%s' "$groups" | grep -q '"isTagged": true'
+      ) && ! printf '%s' "$groups" | grep -q '"isTagged": [^f]'
       """)
     // A schedule has no effect without the tag, so a denial or an outage of the scheduler must not block a failover.
-    let deletions: [Instruction] = groups.map {
+    let deletions: [Instruction] = groups.filter(\.isTagged).map {
       awsInstruction(
         "delete the schedule of \($0.name)",
         "aws scheduler delete-schedule --name \(scheduleName(of: $0)) 2>/dev/null || true")
     }
-    return groups.map { awsInstruction("untag \($0.name)", untagCommand(for: $0)) } + deletions + [
+    return groups.map { .run(titled: "untag \($0.name)", untagScript(for: $0)) } + deletions + [
       .wait(Wait.onEC2("AWS reports no deadline", script: isRemoved, timeout: 300, interval: 1))
     ]
   }
@@ -125,13 +128,15 @@ package struct DrillDeadline {
     }
   }
 
-  private func untagCommand(for group: Group) -> String {
+  package func untagScript(for group: Group) -> String {
     let arguments: String = "--resource-arn \(shellQuoted(group.arn)) --tag-keys \(Self.tag)"
-    return switch template.target.platform {
-    case .ec2: "aws autoscaling delete-tags --tags \(groupTag(of: group))"
-    case .eks: "aws eks untag-resource \(arguments)"
-    case .ecs: "aws ecs untag-resource \(arguments)"
-    }
+    let command: String =
+      switch template.target.platform {
+      case .ec2: "aws autoscaling delete-tags --tags \(groupTag(of: group))"
+      case .eks: "aws eks untag-resource \(arguments)"
+      case .ecs: "aws ecs untag-resource \(arguments)"
+      }
+    return renderScript("\(awsCLI)\n\(command)")
   }
 
   private func groupTag(of group: Group) -> String {

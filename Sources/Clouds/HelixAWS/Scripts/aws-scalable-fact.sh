@@ -18,20 +18,20 @@ list() {
 case $platform in
 ec2)
   helix_aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names "$stack-servers" "$stack-agents" \
-    --query "AutoScalingGroups[].{name: AutoScalingGroupName, arn: AutoScalingGroupARN, isTagged: !!Tags[?Key=='$tag']}"
+    --query "AutoScalingGroups[].{name: AutoScalingGroupName, arn: AutoScalingGroupARN, isTagged: !!(Tags[?Key=='$tag'])}"
   ;;
 eks)
   list eks list-nodegroups --cluster-name "$stack" --query nodegroups
   for name in $names; do
     helix_aws eks describe-nodegroup --cluster-name "$stack" --nodegroup-name "$name" \
-      --query "nodegroup.{name: nodegroupName, arn: nodegroupArn, isTagged: !!tags.\"$tag\"}" || exit
+      --query "nodegroup.{name: nodegroupName, arn: nodegroupArn, isTagged: !!(tags.\"$tag\")}" || exit
   done
   ;;
 ecs)
   list ecs list-services --cluster "$stack" --query serviceArns
   for name in $names; do
     helix_aws ecs describe-services --cluster "$stack" --services "$name" --include TAGS \
-      --query "services[].{name: serviceName, arn: serviceArn, isTagged: !!tags[?key=='$tag']}" || exit
+      --query "services[].{name: serviceName, arn: serviceArn, isTagged: !!(tags[?key=='$tag'])}" || exit
   done
   ;;
 esac

@@ -1,4 +1,4 @@
-# Creates or postpones a one-time schedule of EventBridge Scheduler. Prints the aws CLI's output.
+# Creates or postpones a one-time schedule of EventBridge Scheduler.
 
 name=${name?}
 # The time until the request is sent, in seconds.
@@ -21,4 +21,12 @@ set -- --name "$name" --flexible-time-window Mode=OFF \
   --schedule-expression "at($(date -u -d "@$(($(date +%s) + delay))" +%Y-%m-%dT%H:%M:%S))" \
   --target "{\"Arn\": \"arn:$partition:scheduler:::aws-sdk:$operation\",
     \"RoleArn\": \"arn:$partition:iam::$account:role/$role\", \"Input\": $(helix_json "$input")}"
-aws scheduler update-schedule "$@" 2>/dev/null || aws scheduler create-schedule "$@"
+! aws scheduler update-schedule "$@" 2>/dev/null || exit 0
+# A new role is refused until IAM has propagated it (hashicorp/terraform-provider-aws internal/service/scheduler).
+attempts=0
+until errors=$(aws scheduler create-schedule "$@" 2>&1); do
+  attempts=$((attempts + 1))
+  case $errors in *'to assume the role'*) [ "$attempts" -ge 40 ] || { sleep 3; continue; } ;; esac
+  printf '%s\n' "$errors" >&2
+  exit 1
+done

@@ -11,8 +11,7 @@ extension OperatorPolicy {
       "ec2:Describe*", "ecs:DescribeClusters", "ecs:ListClusters", "servicequotas:GetServiceQuota",
     ],
     .stacks: [
-      "cloudformation:CreateChangeSet", "cloudformation:DeleteChangeSet",
-      "cloudformation:DeleteStack", "cloudformation:Describe*", "cloudformation:ExecuteChangeSet",
+      "cloudformation:*ChangeSet", "cloudformation:DeleteStack", "cloudformation:Describe*",
       "cloudformation:GetTemplate*", "cloudformation:TagResource",
     ],
   ]

@@ -18,49 +18,54 @@ struct DeadlinePhases: Sendable {
   func set(with runner: PhaseRunner) async throws {
     let groups: [DrillDeadline.Group] = try await groups()
     let delay: String = DurationText(seconds: DrillDeadline.delay).oneUnit()
-    try await runner.apply(
-      PhaseChange(
-        type: "drill-deadline", title: "set the deadline of the drill", host: .aws,
-        fields: groups.map {
-          FieldChange($0.name, after: "stops \(delay) after the drill is killed")
-        },
-        reason: "a killed drill would stay billed",
-        instructions: deadline.setInstructions(for: groups)), at: home)
-  }
-
-  func remove(with runner: PhaseRunner) async throws {
-    let tagged: [DrillDeadline.Group] = try await groups().filter(\.isTagged)
-    guard !tagged.isEmpty else { return }
-    try await runner.apply(
-      PhaseChange(
-        type: "drill-deadline", title: "remove the deadline of the drill", host: .aws,
-        reason: "it would scale \(target.name) to zero",
-        instructions: deadline.removalInstructions(for: tagged)), at: home)
-  }
-
-  /// Runs a drill, and postpones the deadline until it ends.
-  ///
-  /// The first time is immediate, because the clean-up after a killed drill at EKS starts nodes.
-  func postpone(every interval: Duration = .seconds(300), during drill: () async throws -> Void)
-    async throws
-  {
-    await postpone()
-    let renewal = Task<Void, any Error> {
-      while true {
-        try await Task.sleep(for: interval)
-        await postpone()
-      }
+    var scheduling = phase(
+      "schedule the deadline of the drill", deadline.scheduleInstructions(for: groups))
+    scheduling.fields = groups.map { FieldChange($0.name, after: "stops after \(delay)") }
+    try await runner.apply(scheduling, at: home)
+    do {
+      try await runner.apply(
+        phase("enable the deadline", deadline.tagInstructions(for: groups)), at: home)
+      try await runner.checkOwnership()
+    } catch {
+      // If this machine has stalled, a failover may have begun before the tags were set. Without the lock, no phase runs.
+      await run(groups.map(deadline.untagScript))
+      throw error
     }
-    defer { renewal.cancel() }
-    try await drill()
   }
 
-  /// Ignores errors, because many attempts fit into one hour. It is not a phase, because it runs beside the phases.
-  private func postpone() async {
+  /// Removes the deadline before a failover, also from groups whose tag AWS does not report yet.
+  func revoke(with runner: PhaseRunner) async throws {
+    try await remove(from: groups(), with: runner)
+  }
+
+  /// Removes the deadline of a drill whose machines are gone.
+  func cleanUp(with runner: PhaseRunner) async throws {
+    try await remove(from: groups().filter(\.isTagged), with: runner)
+  }
+
+  private func remove(from groups: [DrillDeadline.Group], with runner: PhaseRunner) async throws {
+    guard !groups.isEmpty else { return }
+    try await runner.apply(
+      phase("remove the deadline of drills", deadline.removalInstructions(for: groups)), at: home)
+  }
+
+  /// Ignores errors, because many attempts fit into one hour.
+  fileprivate func postpone() async {
     guard let tagged = try? await groups().filter(\.isTagged), !tagged.isEmpty else { return }
-    let requests: [FactRequest] = tagged.map { (group: DrillDeadline.Group) -> FactRequest in
+    await run(tagged.map(deadline.scheduleScript))
+  }
+
+  private func phase(_ title: String, _ instructions: [Instruction]) -> PhaseChange {
+    PhaseChange(
+      type: "drill-deadline", title: title, host: .aws,
+      reason: "it stops a killed drill, and must not stop a failover", instructions: instructions)
+  }
+
+  /// Runs scripts beside the phases, and ignores their results.
+  private func run(_ scripts: [String]) async {
+    let requests: [FactRequest] = scripts.enumerated().map { number, script in
       Fact<Bool>(
-        "drill-deadline:\(group.name)", command: Script(deadline.scheduleScript(for: group)),
+        "drill-deadline:\(number)", command: Script(script),
         parse: { (answer) throws(Diagnostic) in answer.status == 0 }, summary: { "\($0)" }
       ).request
     }
@@ -71,5 +76,23 @@ struct DeadlinePhases: Sendable {
 extension Site {
   func drillDeadline(of target: FailoverTarget) -> DeadlinePhases {
     DeadlinePhases(target: target, home: self)
+  }
+
+  /// Runs a drill, and postpones the deadlines of the targets until it ends.
+  ///
+  /// The first time is immediate, because the clean-up after a killed drill at EKS starts nodes.
+  func postponeDeadlines(of targets: [FailoverTarget], during drill: () async throws -> Void)
+    async throws
+  {
+    let deadlines: [DeadlinePhases] = targets.map(drillDeadline)
+    for deadline in deadlines { await deadline.postpone() }
+    let renewal = Task<Void, any Error> {
+      while true {
+        try await Task.sleep(for: .seconds(300))
+        for deadline in deadlines { await deadline.postpone() }
+      }
+    }
+    defer { renewal.cancel() }
+    try await drill()
   }
 }

@@ -116,7 +116,7 @@ struct ServiceFailover: TargetFailover {
       home, target, activeTarget: site, skipsChecks: skipsChecks, ui, recorder)
     try await recorder.run(home.settings) { _ in
       guard command == .drill else { return try await ServiceMove(services).run(command) }
-      try await home.drillDeadline(of: target).postpone {
+      try await home.postponeDeadlines(of: [target]) {
         try await ServiceMove(services).run(command)
       }
     }
@@ -245,7 +245,7 @@ private struct ECSServices: TargetServices {
   func setDeadline() async throws { try await home.drillDeadline(of: target).set(with: runner) }
 
   func removeDeadline() async throws {
-    try await home.drillDeadline(of: target).remove(with: runner)
+    try await home.drillDeadline(of: target).revoke(with: runner)
   }
 
   func start() async throws {

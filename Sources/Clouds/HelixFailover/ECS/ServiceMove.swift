@@ -38,8 +38,6 @@ package struct ServiceMove<Services: TargetServices> {
     case .failover:
       try await services.removeDeadline()
       try await services.start()
-      // ECS reports tags late, and a drill that has just lost its claim may still have been setting them.
-      try await services.removeDeadline()
       try await services.switchToServices()
     case .failback:
       try await services.switchToCluster()

@@ -166,7 +166,7 @@ final class FailoverSites: ClusterSites {
 
   func terminateMachines(of name: SiteName) async throws {
     try await home.platform(of: name).terminateMachines(in: self)
-    try await home.drillDeadline(of: failoverTarget(name)).remove(with: runner)
+    try await home.drillDeadline(of: failoverTarget(name)).cleanUp(with: runner)
   }
 
   func backUpAfterFailback() async throws {

@@ -69,6 +69,8 @@ package struct DrillIsolation {
     let listed = target.deploymentsStoppedInDrills.map(\.value)
     let claims: [ObjectName] = stopsUnfiltered ? networkClaims : []
     func bypassesFirewall(_ workload: PausableObject) -> Bool {
+      // Unless Velero restores the volumes, it is among `images`.
+      guard !workload.usesImage(among: ["velero"]) else { return false }
       let servesNodes = workload.kind == .daemonSet || workload.usesImage(among: Self.networkImages)
       return workload.usesHostNetwork && !servesNodes || workload.hasInlineNetworkVolume
         || claims.contains(where: workload.mounts)

@@ -127,7 +127,7 @@ enum AWSDocument {
         + " command. If unset, helix-infra does not change DNS."),
     .optional(
       "quiet", .list(of: .text(example: "shop/mailer")),
-      "Additional Deployments, each as `NAMESPACE/NAME`, that a failover drill must"
+      "Additional workloads, each as `NAMESPACE/NAME`, that a failover drill must"
         + " not start."),
     .optional(
       "drill-egress", .list(of: .text(example: "198.51.100.7/32")),

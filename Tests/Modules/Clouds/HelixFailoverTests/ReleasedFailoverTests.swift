@@ -34,28 +34,27 @@ struct ReleasedFailoverTests {
     HelixCommand(in: URL(filePath: folder.path), environment: Moto.environment(home: folder.path))
   }
 
-  /// `failover status` reports an error for a stack that differs from its template.
-  @Test("a released stack needs no update", arguments: ["ec2", "eks", "ecs"])
-  func stacks(target: String) throws {
+  /// The target may be active, so an update must not replace or resize anything.
+  @Test(
+    "the update of a released stack changes only IAM roles",
+    arguments: [
+      ("ec2", ["DrillDeadlineRole", "MachineRole"]), ("eks", ["DrillDeadlineRole"]),
+      ("ecs", ["DrillDeadlineRole"]),
+    ])
+  func stacks(target: String, expected: [String]) throws {
     try folder.write(released("platforms/aws.yaml"), to: "inventory/aws.yaml")
-    let printed = try helix("failover", "template", target)
-    let deployed = try folder.write(released("platforms/stack-\(target).yaml"), to: "deployed")
-    try folder.program(
-      """
-      #!/bin/sh
-      case $2 in
-      describe-stacks) echo '"CREATE_COMPLETE"' ;;
-      get-template) cat \(deployed) ;;
-      *) echo "unexpected request: $2" >&2; exit 254 ;;
-      esac
-
-      """, "aws")
-    let current = try template(of: target)
-    #expect(printed.output == current.text, "\(printed.errors)")
-    let result = try run(
-      script: StackState.fact(current, region: "eu-central-1").request.command,
-      environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
-    #expect(result.status == 0 && result.output == "\"CREATE_COMPLETE\"\n", "\(result.all)")
+    func sections(_ template: String) -> Set<String> {
+      let lines = template.components(separatedBy: "\n").filter {
+        !$0.contains(/^ *(#|DependsOn:)/)
+      }
+      return Set(
+        lines.joined(separator: "\n").components(separatedBy: "\n\n").map {
+          $0.trimmingCharacters(in: .whitespacesAndNewlines)
+        })
+    }
+    let changed = try sections(helix.require("failover", "template", target).output)
+      .symmetricDifference(sections(released("platforms/stack-\(target).yaml")))
+    #expect(Set(changed.map { $0.components(separatedBy: ":")[0] }) == Set(expected), "\(changed)")
   }
 
   private func template(of name: String) throws -> StackTemplate {
@@ -85,8 +84,10 @@ struct ReleasedFailoverTests {
     ].map { repository.appending(path: $0).path }
     let checked = try run(paths[0], [paths[1], paths[2]])
     // A denied snapshot is a warning, the deletions are only printed, and a denied quota query is ignored.
+    // Only a drill needs schedules.
     let optional: [String] = [
       "ec2:CreateSnapshot", "ec2:DeleteSnapshot", "ec2:DeleteVolume",
+      "scheduler:CreateSchedule", "scheduler:DeleteSchedule", "scheduler:UpdateSchedule",
       "servicequotas:GetServiceQuota",
     ]
     #expect(checked.output == optional.map { "missing action \($0)\n" }.joined(), "\(checked.all)")

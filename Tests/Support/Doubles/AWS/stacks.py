@@ -328,6 +328,19 @@ def update_nodegroup(
     return update
 
 
+def tags_of(eks, arn: str) -> dict:
+    """Return the tags of a cluster or a node group; moto can only tag clusters."""
+    groups = [one for cluster in eks.clusters.values() for one in cluster.nodegroups.values()]
+    (resource,) = [one for one in [*eks.clusters.values(), *groups] if one.arn == arn]
+    return resource.tags
+
+
+def untag(eks, arn: str, keys: str | list[str]) -> None:
+    """Remove tags from a cluster or a node group."""
+    for key in [keys] if isinstance(keys, str) else keys:
+        tags_of(eks, arn).pop(key, None)
+
+
 def update_group(
     original_resource,
     cloudformation_json,
@@ -435,4 +448,6 @@ def install() -> None:
     models.ChangeSet.apply = apply
     Subnet.create_from_cloudformation_json = staticmethod(create_subnet)
     EKSBackend.update_nodegroup_config = update_nodegroup
+    EKSBackend.tag_resource = lambda eks, arn, tags: tags_of(eks, arn).update(tags)
+    EKSBackend.untag_resource = untag
     FakeAutoScalingGroup.update_from_cloudformation_json = staticmethod(update_group)

@@ -17,8 +17,12 @@ def _with_tasks(service: dict, running: int) -> dict:
 
 
 def TagResource(call) -> dict:
-    """Hide a cluster's new tags from two descriptions (botocore, RunTask: eventual consistency)."""
+    """Hide new tags from two descriptions (botocore, RunTask: eventual consistency)."""
     arn = call.request["resourceArn"]
+    if ":service/" in arn:
+        earlier = call.moto("ListTagsForResource", resourceArn=arn).get("tags", [])
+        call.delayed[f"tags {arn}"] = [{"tags": earlier}] * 2
+        return call.moto()
     for one in call.moto("DescribeClusters", clusters=[arn], include=["TAGS"])["clusters"]:
         call.delayed[arn] = [{"tags": one.get("tags", [])}] * 2
     return call.moto()
@@ -42,6 +46,8 @@ def DescribeServices(call) -> dict:
     response = call.moto()
     for one in response["services"]:
         view = call.next_view(one["serviceArn"])
+        if "TAGS" in call.request.get("include", []):
+            one |= call.next_view(f"tags {one['serviceArn']}")
         one["desiredCount"] = view.get("desired", one["desiredCount"])
         one |= _with_tasks(one, view.get("running", one["desiredCount"]))
     return response

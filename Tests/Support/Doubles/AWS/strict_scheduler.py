@@ -52,8 +52,14 @@ def CreateSchedule(call) -> dict:
     request_of(call.request["Target"])
     iam = botocore.session.get_session().create_client("iam")
     role = type(call).send(iam, "GetRole", {"RoleName": role_name(call.request["Target"])})["Role"]
-    if "scheduler.amazonaws.com" not in str(role["AssumeRolePolicyDocument"]):
-        raise call.error("ValidationException", "The scheduler may not assume the role")
+    # IAM is eventually consistent, so a role is refused for the first two requests.
+    unknown = call.delayed.setdefault(f"role {role['RoleId']}", [True] * 2)
+    is_trusted = "scheduler.amazonaws.com" in str(role["AssumeRolePolicyDocument"])
+    if (unknown and unknown.pop()) or not is_trusted:
+        raise call.error(
+            "ValidationException",
+            "The execution role you provide must allow AWS EventBridge Scheduler to assume the role.",
+        )
     return call.moto()
 
 

@@ -10,8 +10,8 @@ import Testing
 @Suite("the deadline of a drill", .needsMoto)
 struct DrillDeadlineTests: AWSShell {
   private static let targets = [
-    "ec2": "platform: ec2, agents: 1, snapshot-bucket: backups",
-    "ecs": "platform: ecs, unisolated-drills: true, services: { page: { image: a, count: 2 } }",
+    "ec2": "platform: ec2, servers: 3, snapshot-bucket: backups",
+    "ecs": "platform: ecs, unisolated-drills: true, services: { page: { image: a, count: 3 } }",
     "eks": "platform: eks, version: '1.35', velero-bucket: backups, autoscale: { max: 2 },"
       + " manifests: [velero.yaml], restore: { velero: { schedule: daily }, namespaces: [shop] }",
   ]
@@ -23,6 +23,10 @@ struct DrillDeadlineTests: AWSShell {
     try run(
       "/bin/sh", ["-c", script], in: URL(filePath: project.folder.path),
       environment: project.environment)
+  }
+
+  private func administer(_ script: String) throws -> ProcessResult {
+    try shell("unset \(FailoverProject.policyVariable)\n\(script)")
   }
 
   private func declare(_ target: String) throws {
@@ -48,25 +52,20 @@ struct DrillDeadlineTests: AWSShell {
       policy.replacing("scheduler:*Schedule", with: "sts:GetCallerIdentity"), to: "policy.json")
   }
 
-  /// Runs a failover command, and kills it as soon as it has started two machines or tasks.
+  /// Runs a failover command, and kills it as soon as it has started three machines or tasks.
   private func killAfterStart(_ command: String) throws {
     try project.folder.program(
       """
       #!/bin/sh
       PATH=${PATH#*:}
       aws "$@" || exit
-      case $* in
-      *' --desired-capacity 1') echo >>started ;;
-      *' --desired-count 2') printf '\\n\\n' >>started ;;
-      *) exit 0 ;;
-      esac
-      [ "$(wc -l <started)" -lt 2 ] || kill -KILL "$(cat pid)"
+      case $* in *' --desired-capacity 3' | *' --desired-count 3') kill -KILL "$(cat pid)" ;; esac
 
       """, "killer/aws")
     let result = try shell(
-      "rm -f started; PATH=$PWD/killer:$PATH; echo $$ >pid; exec \(helixInfra) failover \(command) spare --auto-approve"
+      "PATH=$PWD/killer:$PATH; echo $$ >pid; exec \(helixInfra) failover \(command) spare --auto-approve"
     )
-    try #require(result.status != 0 && (try size()) == 2, "\(result.all)")
+    try #require(result.status != 0 && (try size()) == 3, "\(result.all)")
   }
 
   /// Returns the desired number of machines or tasks.
@@ -74,16 +73,19 @@ struct DrillDeadlineTests: AWSShell {
     let groups = try project.aws(
       "autoscaling", "describe-auto-scaling-groups", "--query",
       "sum(AutoScalingGroups[].DesiredCapacity)")
-    let tasks = try shell(
-      "aws ecs describe-services --cluster helix-home-spare --services page --query 'sum(services[].desiredCount)'"
-    ).output
+    // The first description after an update is outdated.
+    let describe = "aws ecs describe-services --cluster helix-home-spare --services page"
+    let tasks = try administer(
+      "\(describe) >/dev/null; \(describe) --query 'services[0].desiredCount'"
+    )
+    .output
     return [groups, tasks].compactMap { Int($0.trimmingCharacters(in: .newlines)) }.reduce(0, +)
   }
 
   /// Returns the result of each schedule that is due after the given time.
   private func pass(minutes: Int) throws -> [String] {
     let program = repository.appending(path: "Tests/Support/Doubles/AWS/run-schedules").path
-    let result = try shell("STRICT_AWS_POLICY= '\(program)' \(minutes * 60)")
+    let result = try administer("'\(program)' \(minutes * 60)")
     try #require(result.status == 0, "\(result.all)")
     return result.output.split(separator: "\n").map(String.init)
   }
@@ -107,8 +109,41 @@ struct DrillDeadlineTests: AWSShell {
     try killAfterStart("drill")
     if !mayDelete { try usePolicyWithoutSchedules() }
     try killAfterStart("apply")
-    #expect(try Set(pass(minutes: 600)) == (mayDelete ? [] : ["denied"]))
-    #expect(try size() == 2)
+    // ECS does not report the new tag yet, so its schedule stays.
+    let isDeleted = mayDelete && platform == "ec2"
+    #expect(try pass(minutes: 600) == (isDeleted ? [] : ["denied"]))
+    #expect(try size() == 3)
+  }
+
+  @Test(
+    "a failover without an earlier drill does not call the scheduler", .long,
+    arguments: ["ec2", "ecs"])
+  func nothingToRemove(platform: String) throws {
+    try deploy(platform)
+    try usePolicyWithoutSchedules()
+    try killAfterStart("apply")
+    #expect(project.folder.text(of: "policy.json.denied") == "")
+  }
+
+  @Test("a drill that loses the target while it sets the tags removes them again", .long)
+  func lostWhileTagging() throws {
+    try deploy("ecs")
+    try project.folder.program(
+      """
+      #!/bin/sh
+      PATH=${PATH#*:}
+      case $* in *key=helix-drill,*)
+        mkdir teammate && cp -r inventory playbooks teammate
+        (cd teammate && \(helixInfra) failover apply spare --auto-approve) >failover.log 2>&1 ;;
+      esac
+      exec aws "$@"
+
+      """, "stalling/aws")
+    let drill = try shell(
+      "PATH=$PWD/stalling:$PATH \(helixInfra) failover drill spare --auto-approve")
+    #expect(drill.errors.contains("has taken over"), "\(project.folder.text(of: "failover.log"))")
+    #expect(try pass(minutes: 600) == ["denied"])
+    #expect(try size() == 3)
   }
 
   @Test("starts no drill whose deadline is denied", .long, arguments: ["ec2", "ecs"])
@@ -130,7 +165,7 @@ struct DrillDeadlineTests: AWSShell {
         --schedule-expression 'at(2020-01-01T00:00:00)' \
         --target "$(aws scheduler get-schedule --name "$name" --query Target)"
       """
-    try #require(try shell(shorten).status == 0)
+    try #require(try administer(shorten).status == 0)
     // The new service ends the drill before it sets a deadline, so only the renewal can postpone it.
     try declare("platform: ecs, unisolated-drills: true, services: { new: { image: a } }")
     #expect(try shell("\(helixInfra) failover drill spare --auto-approve").status == 4)
@@ -160,7 +195,14 @@ struct DrillDeadlineTests: AWSShell {
         try #require(result.status == 0, "\(result.all)")
       }
     }
-    try perform(deadline.setInstructions(for: groups()))
+    #expect(try groups().map(\.isTagged) == [false, false])
+    try perform(deadline.scheduleInstructions(for: groups()))
+    #expect(try pass(minutes: 61) == ["denied"])
+    try perform(deadline.tagInstructions(for: groups()))
+    guard case .wait(let confirmation)? = deadline.removalInstructions(for: []).last else {
+      throw Diagnostic("the removal is not confirmed")
+    }
+    #expect(try shell(confirmation.script).status != 0)
     #expect(try pass(minutes: 61) == ["sent"])
     #expect(try pass(minutes: 80) == ["sent", "sent"])
     try usePolicyWithoutSchedules()
