@@ -22,7 +22,7 @@ private let modules = layerOfModule.keys.filter { !$0.hasPrefix("C") }.sorted()
 private let pureModules: Set<String> = [
   "HelixInventory", "HelixPlaybooks", "HelixAdoption", "HelixAnsible", "HelixCluster", "HelixHost",
   "HelixK3s", "HelixK3sOps",
-  "HelixKubernetes", "HelixVolumes",
+  "HelixKubernetes", "HelixLinode", "HelixVolumes",
   "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPackages", "HelixPlan", "HelixPreflight",
   "HelixRE2", "HelixRollout", "HelixSpec",
   "HelixStatus", "HelixTemplates", "HelixUpgradeController", "HelixYAML",
@@ -95,8 +95,8 @@ struct HouseRulesTests {
     "pure modules have no side effects",
     arguments: pureModules.sorted())
   func pureModulesHaveNoSideEffects(module: String) throws {
-    let ports = "/HelixModel/Protocols/"
-    for file in try sources(of: module) where !file.path.contains(ports) {
+    let ports = ["/HelixModel/Protocols/", "/HelixLinode/LinodeAccess.swift"]
+    for file in try sources(of: module) where !ports.contains(where: file.path.contains) {
       for (number, line) in file.code.enumerated() {
         for word in sideEffects {
           #expect(

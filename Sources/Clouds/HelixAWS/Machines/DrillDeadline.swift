@@ -75,7 +75,9 @@ package struct DrillDeadline {
     ]
   }
 
-  /// Returns the script that sets a group's deadline. It never adds the tag, so it cannot affect a failover.
+  /// Returns the script that sets a group's deadline.
+  ///
+  /// It never adds the tag, so it cannot affect a failover.
   package func scheduleScript(for group: Group) -> String {
     // The elastic nodes stop later, because cluster-autoscaler on a fixed node would start new ones.
     let isElastic: Bool =

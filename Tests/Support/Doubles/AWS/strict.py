@@ -23,7 +23,12 @@ import strict_scheduler
 from botocore.exceptions import ClientError
 
 STATE_CODES = {"pending": 0, "running": 16, "shutting-down": 32, "stopping": 64, "stopped": 80}
-SERVICES = {"ecs": strict_ecs, "eks": strict_eks, "elbv2": strict_ecs, "scheduler": strict_scheduler}
+SERVICES = {
+    "ecs": strict_ecs,
+    "eks": strict_eks,
+    "elbv2": strict_ecs,
+    "scheduler": strict_scheduler,
+}
 
 
 def views(*states: str) -> list[dict]:

@@ -159,7 +159,9 @@ struct DrillDeadlineTests: AWSShell {
   func postpones() throws {
     try deploy("ecs")
     try killAfterStart("drill")
+    // Time passes: ECS reports the tag, and the deadline is due.
     let shorten = """
+      for _ in 1 2; do aws ecs describe-services --cluster helix-home-spare --services page --include TAGS; done
       name=$(aws scheduler list-schedules --query 'Schedules[0].Name' --output text)
       aws scheduler update-schedule --name "$name" --flexible-time-window Mode=OFF \
         --schedule-expression 'at(2020-01-01T00:00:00)' \
