@@ -120,13 +120,13 @@ struct AWSStacksTests {
     }
     #expect(applied.status == 0, "\(applied.all)")
     #expect(try stacks() == ["helix-home-buckets", "helix-home-pilot-light"])
-    #expect(try helix("plan").output == "No changes. 1 host matches.\n")
+    #expect(try helix("plan").output == "Cluster: home\n\nNo changes. 1 host matches.\n")
 
     try writeTargets(target.replacingOccurrences(of: "agents: 2", with: "agents: 3"))
     let changed = try helix("plan")
     #expect(changed.output.contains("template has changed"), "\(changed.all)")
     #expect(try helix("apply", "--auto-approve").status == 0)
-    #expect(try helix("plan").output == "No changes. 1 host matches.\n")
+    #expect(try helix("plan").output == "Cluster: home\n\nNo changes. 1 host matches.\n")
 
     try writeTargets("")
     let emptied = try helix("apply", "--auto-approve")

@@ -100,6 +100,12 @@ def _nodegroup(call, name: str) -> dict:
     return call.moto("DescribeNodegroup", **names)["nodegroup"]
 
 
+def ListNodegroups(call) -> dict:
+    """Report a missing cluster, on which moto crashes (botocore, ListNodegroups: its errors)."""
+    call.moto("DescribeCluster", name=call.request["clusterName"])
+    return {"nodegroups": call.moto()["nodegroups"]}
+
+
 def DescribeNodegroup(call) -> dict:
     """Report an update as in progress."""
     group = call.moto()["nodegroup"]
