@@ -19,10 +19,8 @@ package struct LinodePoolProvider: PoolProvider {
 
   package func healthFact(in inventory: Inventory) -> Fact<PoolHealth?>? {
     guard let spec = inventory.linode, !spec.pools.isEmpty else { return nil }
-    let record: Fact<PoolRecord?> = PoolRecord.fact
-    return Fact<PoolHealth?>(
-      record.request.id.rawValue, command: record.request.program,
-      parse: { (answer) throws(Diagnostic) in try record.parse(answer)?.health(of: spec) },
+    return PoolRecord.fact.map(
+      { (record: PoolRecord?) -> PoolHealth? in record?.health(of: spec) },
       summary: { $0 == nil ? "no response" : "readable" })
   }
 

@@ -59,6 +59,7 @@ package struct DrillDeadline {
 
   /// Returns the instructions that revoke the schedules' access, delete them, and confirm that no tag is left.
   package func removalInstructions(for groups: [Group]) -> [Instruction] {
+    guard !groups.isEmpty else { return [] }
     let isRemoved: String = renderScript(
       """
       groups=$(\(renderScript(groupsScript))

@@ -43,21 +43,13 @@ package enum AWSFailoverRole: BuiltInRole {
       try requireSSHAccess(target, spec)
       stack.ec2Template = template
     case .eks:
-      stack.isScaledUp = booleanFact(EKSState.fact(template)) { $0.nodes > 0 }
+      stack.isScaledUp = EKSState.fact(template).map({ $0.nodes > 0 }, summary: \.description)
       stack.versionSupport = template.eksVersionSupportFact
-    case .ecs: stack.isScaledUp = booleanFact(ECSState.fact(template)) { $0.totalTaskCount > 0 }
+    case .ecs:
+      stack.isScaledUp = ECSState.fact(template).map(
+        { $0.totalTaskCount > 0 }, summary: \.description)
     }
     return stack
-  }
-
-  /// Returns a Boolean fact that is computed from the value of another fact.
-  private static func booleanFact<State>(
-    _ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool
-  ) -> Fact<Bool> {
-    Fact<Bool>(
-      state.request.id.rawValue, command: state.request.program,
-      parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) },
-      summary: { "\($0)" })
   }
 
   private static func bucketStack(_ cluster: String, _ spec: AWSSpec) -> [CloudStack] {

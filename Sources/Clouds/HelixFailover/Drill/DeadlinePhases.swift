@@ -35,18 +35,22 @@ struct DeadlinePhases: Sendable {
 
   /// Removes the deadline before a failover, also from groups whose tag AWS does not report yet.
   func revoke(with runner: PhaseRunner) async throws {
-    try await remove(from: groups(), with: runner)
+    try await remove(deadline.removalInstructions(for: groups()), with: runner)
   }
 
   /// Removes the deadline of a drill whose machines are gone.
   func cleanUp(with runner: PhaseRunner) async throws {
-    try await remove(from: groups().filter(\.isTagged), with: runner)
+    try await remove(cleanUpInstructions(), with: runner)
   }
 
-  private func remove(from groups: [DrillDeadline.Group], with runner: PhaseRunner) async throws {
-    guard !groups.isEmpty else { return }
-    try await runner.apply(
-      phase("remove the deadline of drills", deadline.removalInstructions(for: groups)), at: home)
+  /// Returns the instructions that remove a reported deadline.
+  func cleanUpInstructions() async throws -> [Instruction] {
+    try await deadline.removalInstructions(for: groups().filter(\.isTagged))
+  }
+
+  private func remove(_ instructions: [Instruction], with runner: PhaseRunner) async throws {
+    guard !instructions.isEmpty else { return }
+    try await runner.apply(phase("remove the deadline of drills", instructions), at: home)
   }
 
   /// Ignores errors, because many attempts fit into one hour.

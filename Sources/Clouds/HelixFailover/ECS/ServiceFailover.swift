@@ -325,9 +325,7 @@ private struct ECSServices: TargetServices {
     let state = try await state()
     // Scale down the services that ECS reports, because aws.yaml may have changed since they were started.
     var instructions = state.desiredTaskCounts.keys.sorted().map { scaleInstruction($0, to: 0) }
-    let deadline = DrillDeadline(template: target.template)
-    let tagged = try await home.read(deadline.groupsFact, of: target).filter(\.isTagged)
-    if !tagged.isEmpty { instructions += deadline.removalInstructions(for: tagged) }
+    instructions += try await home.drillDeadline(of: target).cleanUpInstructions()
     if passedDrill {
       instructions.append(
         tagInstruction(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))

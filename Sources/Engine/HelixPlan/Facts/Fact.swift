@@ -247,12 +247,19 @@ extension Observation {
 }
 
 extension Fact {
+  /// Returns a fact whose value is computed from this fact's value.
+  package func map<New: Sendable>(
+    _ transform: @escaping @Sendable (Value) -> New, summary: @escaping @Sendable (New) -> String
+  ) -> Fact<New> {
+    Fact<New>(
+      request.id.rawValue, command: request.program,
+      parse: { [parse] (answer) throws(Diagnostic) in transform(try parse(answer)) },
+      summary: summary)
+  }
+
   /// Returns a fact that describes the value as a list of names.
   package func map(_ names: @escaping @Sendable (Value) -> [String]) -> Fact<[String]> {
-    Fact<[String]>(
-      request.id.rawValue, command: request.program,
-      parse: { [parse] (answer) throws(Diagnostic) in names(try parse(answer)) },
-      summary: { $0.joined(separator: ", ") })
+    map(names, summary: { (all: [String]) -> String in all.joined(separator: ", ") })
   }
 
   /// - Throws: a `Diagnostic` if the host is unreachable or its answer cannot be parsed.

@@ -201,7 +201,8 @@ struct DrillDeadlineTests: AWSShell {
     try perform(deadline.scheduleInstructions(for: groups()))
     #expect(try pass(minutes: 61) == ["denied"])
     try perform(deadline.tagInstructions(for: groups()))
-    guard case .wait(let confirmation)? = deadline.removalInstructions(for: []).last else {
+    guard case .wait(let confirmation)? = deadline.removalInstructions(for: try groups()).last
+    else {
       throw Diagnostic("the removal is not confirmed")
     }
     #expect(try shell(confirmation.script).status != 0)
