@@ -65,13 +65,17 @@ package struct DrillDeadline {
       groups=$(\(renderScript(groupsScript))
       ) && ! printf '%s' "$groups" | grep -q '"isTagged": [^f]'
       """)
+    // AWS may report a tag late, so every group is untagged. An error blocks the failover only while a tag is reported.
+    let removals: [Instruction] = groups.map {
+      .run(titled: "untag \($0.name)", untagScript(for: $0) + ($0.isTagged ? "" : " || true"))
+    }
     // A schedule has no effect without the tag, so a denial or an outage of the scheduler must not block a failover.
     let deletions: [Instruction] = groups.filter(\.isTagged).map {
       awsInstruction(
         "delete the schedule of \($0.name)",
         "aws scheduler delete-schedule --name \(scheduleName(of: $0)) 2>/dev/null || true")
     }
-    return groups.map { .run(titled: "untag \($0.name)", untagScript(for: $0)) } + deletions + [
+    return removals + deletions + [
       .wait(Wait.onEC2("AWS reports no deadline", script: isRemoved, timeout: 300, interval: 1))
     ]
   }

@@ -53,11 +53,14 @@ struct DrillDeadlineTests: AWSShell {
   }
 
   /// Runs a failover command, and kills it as soon as it has started three machines or tasks.
-  private func killAfterStart(_ command: String) throws {
+  ///
+  /// The shell code in `hook` runs before each call of the aws CLI.
+  private func killAfterStart(_ command: String, hook: String = "") throws {
     try project.folder.program(
       """
       #!/bin/sh
       PATH=${PATH#*:}
+      \(hook)
       aws "$@" || exit
       case $* in *' --desired-capacity 3' | *' --desired-count 3') kill -KILL "$(cat pid)" ;; esac
 
@@ -116,13 +119,29 @@ struct DrillDeadlineTests: AWSShell {
   }
 
   @Test(
-    "a failover without an earlier drill does not call the scheduler", .long,
+    "a failover without an earlier drill needs neither the scheduler nor the removal of tags",
+    .long,
     arguments: ["ec2", "ecs"])
   func nothingToRemove(platform: String) throws {
     try deploy(platform)
     try usePolicyWithoutSchedules()
-    try killAfterStart("apply")
+    try killAfterStart("apply", hook: Self.failingUntag)
     #expect(project.folder.text(of: "policy.json.denied") == "")
+  }
+
+  private static let failingUntag =
+    "case $* in *Key=helix-drill | *'--tag-keys helix-drill') echo InternalFailure >&2; exit 254 ;; esac"
+
+  @Test("a failover does not continue while a deadline stays in force", .long)
+  func failedRemoval() throws {
+    try deploy("ec2")
+    try killAfterStart("drill")
+    try project.folder.program(
+      "#!/bin/sh\nPATH=${PATH#*:}\n\(Self.failingUntag)\nexec aws \"$@\"\n", "failing/aws")
+    let failover = try shell(
+      "PATH=$PWD/failing:$PATH \(helixInfra) failover apply spare --auto-approve")
+    #expect(failover.status != 0 && failover.errors.contains("InternalFailure"), "\(failover.all)")
+    #expect(try Set(pass(minutes: 61)) == ["sent"])
   }
 
   @Test("a drill that loses the target while it sets the tags removes them again", .long)
