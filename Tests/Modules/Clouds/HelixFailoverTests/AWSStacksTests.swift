@@ -201,6 +201,24 @@ struct AWSStacksTests {
     #expect(FileManager.default.fileExists(atPath: folder.appending(path: "deleted").path))
   }
 
+  @Test("states that existing agents keep the servers' role", arguments: ["agents", "servers"])
+  func existingAgents(group: String) throws {
+    let result = try plan(
+      """
+      *describe-tags*) echo null ;;
+      *describe-instances*State.Name*) echo '[{"id": "i-1", "state": "stopped",
+        "tags": [{"Key": "aws:autoscaling:groupName", "Value": "helix-home-pilot-light-\(group)"}]}]' ;;
+      \(Self.commonResponses)
+      *describe-stacks*) echo '"UPDATE_COMPLETE"' ;;
+      *create-change-set*) echo '{"Id": "a"}' ;;
+      *describe-change-set*--query*Status*) echo '"CREATE_COMPLETE"' ;;
+      *describe-change-set*) echo '[{"Action": "Add", "LogicalResourceId": "AgentRole",
+        "ResourceType": "AWS::IAM::Role"}]' ;;
+      """)
+    #expect(result.output.contains("AgentRole"), "\(result.all)")
+    #expect(result.output.contains("existing agents") == (group == "agents"), "\(result.all)")
+  }
+
   @Test("defers a change of platform only while the stack has instances", arguments: [0, 1])
   func changedPlatform(instances: Int) throws {
     try writeTargets("  pilot-light: { platform: eks, version: \"1.35\" }")

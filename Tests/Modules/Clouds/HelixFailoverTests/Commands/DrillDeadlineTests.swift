@@ -174,19 +174,40 @@ struct DrillDeadlineTests: AWSShell {
     #expect(!drill.errors.contains("== start"), "\(drill.all)")
   }
 
+  /// Lets time pass: ECS reports the tag, and the deadline is due.
+  private static let expire = """
+    for _ in 1 2; do aws ecs describe-services --cluster helix-home-spare --services page --include TAGS; done
+    name=$(aws scheduler list-schedules --query 'Schedules[0].Name' --output text)
+    aws scheduler update-schedule --name "$name" --flexible-time-window Mode=OFF \
+      --schedule-expression 'at(2020-01-01T00:00:00)' \
+      --target "$(aws scheduler get-schedule --name "$name" --query Target)"
+    """
+
+  @Test("a drill postpones the deadline while one of its phases waits", .long)
+  func renews() throws {
+    try deploy("ecs")
+    let waitForRenewal = """
+      case $* in *' --desired-count 3') (
+        unset \(FailoverProject.policyVariable)
+        { \(Self.expire)
+        } >/dev/null && echo expired >expired
+        for _ in $(seq 150); do
+          aws scheduler get-schedule --name "$name" | grep -q 2020-01-01T || break
+          sleep 20
+        done
+      ) ;; esac
+      """
+    try killAfterStart("drill", hook: waitForRenewal)
+    try #require(project.folder.text(of: "expired") == "expired\n")
+    #expect(try pass(minutes: 50) == [])
+    #expect(try pass(minutes: 61) == ["sent"])
+  }
+
   @Test("a drill postpones the deadline from its start", .long)
   func postpones() throws {
     try deploy("ecs")
     try killAfterStart("drill")
-    // Time passes: ECS reports the tag, and the deadline is due.
-    let shorten = """
-      for _ in 1 2; do aws ecs describe-services --cluster helix-home-spare --services page --include TAGS; done
-      name=$(aws scheduler list-schedules --query 'Schedules[0].Name' --output text)
-      aws scheduler update-schedule --name "$name" --flexible-time-window Mode=OFF \
-        --schedule-expression 'at(2020-01-01T00:00:00)' \
-        --target "$(aws scheduler get-schedule --name "$name" --query Target)"
-      """
-    try #require(try administer(shorten).status == 0)
+    try #require(try administer(Self.expire).status == 0)
     // The new service ends the drill before it sets a deadline, so only the renewal can postpone it.
     try declare("platform: ecs, unisolated-drills: true, services: { new: { image: a } }")
     #expect(try shell("\(helixInfra) failover drill spare --auto-approve").status == 4)
