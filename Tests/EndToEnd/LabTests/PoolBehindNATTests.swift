@@ -130,6 +130,9 @@ extension EndToEndTests {
           "cilium-datapath probe \(number); cilium-datapath connect 10.77.0.\(number)"
         #expect(try shell(machine, inbound) == "", "to \(node)")
       }
+      // With a higher MTU, the nodes must fragment the tunnel's packets.
+      try shell("worker-1", "cilium-datapath raise 99")
+      #expect(try shell(machine, "cilium-datapath raise 21; cilium-datapath probe 21") == "")
     }
 
     /// Writes the example's policy, with a network whose routes it approves.
