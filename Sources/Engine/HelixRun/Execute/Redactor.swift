@@ -95,16 +95,14 @@ package struct Redactor: Sendable {
   /// Returns the value and each of its lines, both plain and in the encodings that are common in logs.
   private static func redactablePatterns(of bytes: [UInt8]) -> Set<String> {
     let text = String(decoding: bytes, as: UTF8.self)
-    let lines = text.split(whereSeparator: \.isNewline).map(String.init)
+    let lines: [ExactText] = text.split(whereSeparator: \.isNewline).map { ExactText($0) }
     var forms = Set(base64Forms(of: bytes))
     if let value = argumentValue(in: text) { forms.formUnion([value] + jsonForms(of: value)) }
     // Add whitespace variants, because `plainLines` replaces tabs and trims lines, and report.py collapses spaces.
     forms.insert(plainLines(text).joined(separator: "\n"))
-    for text in [text] + lines {
+    for text in ([ExactText(text)] + lines).uniqued().map(\.text) {
       forms.formUnion(plainLines(text))
       forms.insert(text.split(whereSeparator: \.isWhitespace).joined(separator: " "))
-    }
-    for text in [text] + lines {
       forms.insert(text)
       forms.formUnion(base64Forms(of: Array(text.utf8)))
       forms.formUnion(urlForms(of: text))
@@ -159,9 +157,10 @@ package struct Redactor: Sendable {
   private static func base64Forms(of bytes: [UInt8]) -> [String] {
     let standalone = Base64.encode(bytes)
     var forms = [standalone]
-    for width in [64, 76] where standalone.count > width {
-      forms += stride(from: 0, to: standalone.count, by: width).map {
-        String(standalone.dropFirst($0).prefix(width))
+    let encoded: [UInt8] = Array(standalone.utf8)
+    for width in [64, 76] where encoded.count > width {
+      forms += stride(from: 0, to: encoded.count, by: width).map {
+        String(decoding: encoded[$0...].prefix(width), as: UTF8.self)
       }
     }
     for before in 0..<3 {
@@ -172,6 +171,19 @@ package struct Redactor: Sendable {
       forms.append(String(letters.prefix(end).dropFirst(first)))
     }
     return forms + forms.map { $0.replacing("+", with: "-").replacing("/", with: "_") }
+  }
+}
+
+/// Keeps a redactor until its values change, because a large secret has thousands of patterns.
+actor RedactorCache {
+  private var values: [(name: String, value: SecretValue)] = []
+  private var cached: Redactor = Redactor(values: [])
+
+  func redactor(for current: [(name: String, value: SecretValue)]) -> Redactor {
+    if !current.elementsEqual(values, by: { $0.name == $1.name && $0.value == $1.value }) {
+      (values, cached) = (current, Redactor(values: current))
+    }
+    return cached
   }
 }
 

@@ -10,6 +10,7 @@ struct StepRunner: Sendable {
   let events: any EventSink
   /// The declarations to name in the errors of their resources' steps.
   let declarations: [ResourceAddress: SourceLocation]
+  private let redactors: RedactorCache = RedactorCache()
 
   /// The grace period after the deadline, which lets an instruction throw its own, more specific timeout error.
   private static let gracePeriod: Duration = .seconds(20)
@@ -145,14 +146,14 @@ extension StepRunner {
       remedy: "check the host's load and logs, then run \(.resume)")
   }
 
-  /// Builds a redactor for the plan's secrets and apply-time values.
+  /// Returns a redactor for the plan's secrets and apply-time values.
   ///
   /// This is called only when there is output to show, so most steps avoid reading all secrets.
   private func redactor() async -> Redactor {
     let found = await learnedValues.values
     let texts = valuesToRedact + found.keys.map { "\(learned: $0)" }
-    return Redactor(
-      values: texts.compactMap { text in
+    return await redactors.redactor(
+      for: texts.compactMap { text in
         guard let filled = try? context.secrets.fill(text, learned: found),
           filled.firstMissingName == nil
         else { return nil }

@@ -9,6 +9,18 @@ import Testing
 struct RedactionTests {
   private static let canary = "c4n4ry/7f3a+9b=!"
 
+  @Test("a cached redactor follows a value that changes or appears during the run")
+  func cache() async {
+    let cache = RedactorCache()
+    for (values, expected) in [
+      (["first"], "‹secret a› second"), (["second"], "first ‹secret a›"),
+      (["second", "first"], "‹secret a› ‹secret a›"),
+    ] {
+      let redactor = await cache.redactor(for: values.map { ("a", SecretValue($0)) })
+      #expect(redactor.redacted("first second") == expected)
+    }
+  }
+
   @Test(
     "never leaks a secret, even if a host prints it",
     .needsRootOrUserNamespace
