@@ -32,35 +32,17 @@ private func diffLines(_ text: String) -> [Substring] {
 }
 
 private func lineEdits(from old: [Substring], to new: [Substring]) -> [Edit] {
-  // Lines are compared by bytes, because Unicode-equivalent strings can have different checksums.
-  // A new file needs no comparison: every line is an addition.
-  guard !old.isEmpty else {
-    return new.enumerated().map { Edit(kind: .added, text: $1, oldLine: 0, newLine: $0) }
-  }
-  let difference = new.difference(from: old) { $0.utf8.elementsEqual($1.utf8) }
-  var removed: Set<Int> = []
-  var inserted: Set<Int> = []
-  for change in difference {
-    switch change {
-    case .remove(let offset, _, _): removed.insert(offset)
-    case .insert(let offset, _, _): inserted.insert(offset)
-    }
-  }
   var edits: [Edit] = []
   var (oldLine, newLine) = (0, 0)
-  while oldLine < old.count || newLine < new.count {
-    if oldLine < old.count, removed.contains(oldLine) {
-      edits.append(
-        Edit(kind: .removed, text: old[oldLine], oldLine: oldLine, newLine: newLine))
-      oldLine += 1
-    } else if newLine < new.count, inserted.contains(newLine) {
-      edits.append(Edit(kind: .added, text: new[newLine], oldLine: oldLine, newLine: newLine))
-      newLine += 1
-    } else {
-      edits.append(Edit(kind: .kept, text: old[oldLine], oldLine: oldLine, newLine: newLine))
-      oldLine += 1
-      newLine += 1
-    }
+  func add(_ kind: Edit.Kind, _ text: Substring) {
+    edits.append(Edit(kind: kind, text: text, oldLine: oldLine, newLine: newLine))
+    if kind != .added { oldLine += 1 }
+    if kind != .removed { newLine += 1 }
+  }
+  for match in matchingLines(old, new) + [LineMatch(old: old.count, new: new.count)] {
+    while oldLine < match.old { add(.removed, old[oldLine]) }
+    while newLine < match.new { add(.added, new[newLine]) }
+    if oldLine < old.count { add(.kept, old[oldLine]) }
   }
   return edits
 }

@@ -27,6 +27,34 @@ struct UnifiedDiffTests {
     #expect((try? String(contentsOf: target, encoding: .utf8)) ?? "" == new)
   }
 
+  @Test("changes as few lines as the standard library's difference", arguments: 0..<200)
+  func isMinimal(seed: Int) {
+    var random = SeededGenerator(seed: UInt64(seed))
+    let (old, new) = (randomText(using: &random) + "x\n", randomText(using: &random) + "x\n")
+    let changed = unifiedDiff(from: old, to: new).split(separator: "\n").count {
+      $0.hasPrefix("+") || $0.hasPrefix("-")
+    }
+    #expect(
+      changed == new.split(separator: "\n").difference(from: old.split(separator: "\n")).count)
+  }
+
+  @Test("finds a kept line among thousands of rewritten ones")
+  func rewritten() {
+    func text(_ letter: String) -> String {
+      (1...6000).map { $0 == 3000 ? "kept\n" : "\(letter)\($0)\n" }.joined()
+    }
+    #expect(unifiedDiff(from: text("a"), to: text("b")).contains("+b2999\n kept\n-a3001"))
+  }
+
+  @Test("shows thousands of reordered lines as one replacement between the unchanged ends")
+  func reordered() {
+    let lines = (1...1500).map { "\($0)\n" }
+    let diff = unifiedDiff(
+      from: "first\n\(lines.joined())last\n", to: "first\n\(lines.reversed().joined())last\n")
+    let body = lines.map { "-\($0)" }.joined() + lines.reversed().map { "+\($0)" }.joined()
+    #expect(diff == "@@ -1,1502 +1,1502 @@\n first\n\(body) last")
+  }
+
   @Test("equal texts have no diff")
   func equalTexts() { #expect(unifiedDiff(from: "a\nb\n", to: "a\nb\n").isEmpty) }
 
