@@ -29,7 +29,7 @@ struct GraphWalk {
   private var dependents: [[(position: Int, needsSuccess: Bool)]]
   /// The number of unfinished dependencies of each step.
   private var pendingDependencyCounts: [Int]
-  /// The sorted positions of the steps whose dependencies have finished.
+  /// The positions of the steps whose dependencies have finished, descending so that the next one is last.
   private var readyPositions: [Int] = []
   /// The positions of the steps that await rollback, in order of failure.
   private var awaitingRollback: [Int] = []
@@ -48,7 +48,7 @@ struct GraphWalk {
       addDependencies(step.after, to: position, needsSuccess: true)
       addDependencies(step.follows, to: position, needsSuccess: false)
     }
-    readyPositions = steps.indices.filter { pendingDependencyCounts[$0] == 0 }
+    readyPositions = steps.indices.reversed().filter { pendingDependencyCounts[$0] == 0 }
   }
 
   private mutating func addDependencies(_ waits: [StepID], to position: Int, needsSuccess: Bool) {
@@ -126,9 +126,8 @@ extension GraphWalk {
     startRollbacks(&batch, now)
     guard stopMode == nil else { return batch }
     var stillReady: [Int] = []
-    var rest = readyPositions[...]
     while runningCount + (scheduler.isChecking ? 1 : 0) < parallelism,
-      let position = rest.popFirst()
+      let position = readyPositions.popLast()
     {
       guard let claim = QuorumTracker.Claim(steps[position]) else {
         markRunning(position)
@@ -151,13 +150,14 @@ extension GraphWalk {
       }
       stillReady.append(position)
     }
-    readyPositions = stillReady + rest
+    readyPositions += stillReady.reversed()
     return batch
   }
 
   /// Starts up to `count` matching ready steps that do not affect quorum, regardless of the parallelism limit.
   mutating func beginAdditional(_ count: Int, where matches: (Step) -> Bool) -> [Step] {
-    let found = readyPositions.filter { !affectsQuorum($0) && matches(steps[$0]) }.prefix(count)
+    let found = readyPositions.reversed().filter { !affectsQuorum($0) && matches(steps[$0]) }
+      .prefix(count)
     readyPositions.removeAll { found.contains($0) }
     for position in found { markRunning(position) }
     return found.map { steps[$0] }
@@ -192,8 +192,7 @@ extension GraphWalk {
   private mutating func startStepAfterCheck(_ result: inout QuorumCheckResult, _ now: Duration) {
     var stillReady: [Int] = []
     var refused: [Int] = []
-    var rest = readyPositions[...]
-    while result.started == nil, let position = rest.popFirst() {
+    while result.started == nil, let position = readyPositions.popLast() {
       guard let claim = QuorumTracker.Claim(steps[position]) else {
         stillReady.append(position)
         continue
@@ -215,7 +214,7 @@ extension GraphWalk {
         refused.append(position)
       }
     }
-    readyPositions = stillReady + rest
+    readyPositions += stillReady.reversed()
     for position in refused { result.skipped += releaseDependents(from: position) }
   }
 
@@ -305,7 +304,7 @@ extension GraphWalk {
     var high = readyPositions.count
     while low < high {
       let middle = (low + high) / 2
-      if readyPositions[middle] < position { low = middle + 1 } else { high = middle }
+      if readyPositions[middle] > position { low = middle + 1 } else { high = middle }
     }
     readyPositions.insert(position, at: low)
   }

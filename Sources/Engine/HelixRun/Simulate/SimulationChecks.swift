@@ -11,6 +11,8 @@ struct SimulationChecks {
   static let maxEvents = 2_000_000
 
   private(set) var violations: [String] = []
+  /// The failed step behind each skip that has passed its check, by position.
+  var skipCauses: [Int: Int] = [:]
 
   mutating func recordViolation(_ text: String) { violations.append(text) }
 }
@@ -115,13 +117,14 @@ extension Simulation {
     guard case .failed = states[culprit] else {
       return checks.recordViolation("\(id) was skipped because of \(blame), which did not fail")
     }
-    var seen: Set<Int> = []
-    var waiting = setup.after[position]
-    while let other = waiting.popLast() {
-      if other == culprit { return }
-      if seen.insert(other).inserted { waiting += setup.after[other] }
+    // A skip is reported after the skip that causes it, so the direct dependencies are enough.
+    guard
+      setup.after[position].contains(where: { $0 == culprit || checks.skipCauses[$0] == culprit })
+    else {
+      return checks.recordViolation(
+        "\(id) was skipped because of \(blame), which it does not depend on")
     }
-    checks.recordViolation("\(id) was skipped because of \(blame), which it does not depend on")
+    checks.skipCauses[position] = culprit
   }
 
   /// Checks that every step has the expected outcome; only a stopped run may leave steps unstarted.
