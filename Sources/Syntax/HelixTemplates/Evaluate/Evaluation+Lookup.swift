@@ -131,7 +131,7 @@ extension Evaluation {
     switch operand {
     case .value(let value): return value
     case .undefined(let missing):
-      guard let secret = missing.assumedSecretName else { throw missing.diagnostic }
+      guard let secret = missing.assumedSecretName else { throw missing.diagnostic(in: renderer) }
       return .sensitive("\(secret: secret)")
     case .unrendered(let node, let scope, let name):
       return try renderer.resolved(node, named: name, in: scope)

@@ -38,7 +38,12 @@ struct Undefined {
     }
   }
 
-  var diagnostic: Diagnostic { source.diagnostic(error.delegated(delegation), at: span) }
+  func diagnostic(in renderer: Renderer) -> Diagnostic {
+    let error: TemplateError = self.error {
+      renderer.allowsSuggestion(for: $0) ? definedNames() : []
+    }
+    return source.diagnostic(error.delegated(delegation), at: span)
+  }
 
   private var delegation: Delegation {
     switch kind {
@@ -54,17 +59,17 @@ struct Undefined {
     "template_run_date", "template_uid",
   ]
 
-  private var error: TemplateError {
+  private func error(candidates: (String) -> [String]) -> TemplateError {
     switch kind {
     case .variable(let name):
       TemplateError(
         "undefined variable \"\(name)\"",
-        remedy: correction(of: name, among: definedNames())
+        remedy: correction(of: name, among: candidates(name))
           ?? "define it, or use \(name) | default(…)")
     case .key(let name):
       TemplateError(
         "this value has no key \"\(name)\"",
-        remedy: suggestion(for: name, among: definedNames()) ?? "add it, or use … | default(…)")
+        remedy: suggestion(for: name, among: candidates(name)) ?? "add it, or use … | default(…)")
     case .position(let position, let count):
       TemplateError(
         "list index \(position) is out of range",

@@ -7,6 +7,9 @@ package final class Renderer {
   /// The maximum length of a chain of variable references.
   private static let maxDepth = 100
 
+  /// The number of undefined names that get a spelling suggestion; each one is compared with all defined names.
+  private static let maxSuggestions: Int = 100
+
   /// A cache key that identifies a template by its text and source location.
   private struct TemplateCacheKey: Hashable {
     var text: String
@@ -27,6 +30,7 @@ package final class Renderer {
   private var renderedVariables: [VariableReference: Value] = [:]
   /// A cache of rendered results that are the same on every host.
   private var hostIndependentResults: [TemplateCacheKey: Value] = [:]
+  private var namesWithSuggestion: Set<String> = []
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
 
@@ -169,6 +173,12 @@ package final class Renderer {
     }
     renderedVariables[link] = value
     return value
+  }
+
+  /// Returns whether the error about an undefined name may suggest another; the answer is the same for every host.
+  func allowsSuggestion(for name: String) -> Bool {
+    if namesWithSuggestion.count < Self.maxSuggestions { namesWithSuggestion.insert(name) }
+    return namesWithSuggestion.contains(name)
   }
 
   private func depthLimitError(at link: VariableReference) -> Diagnostic {
