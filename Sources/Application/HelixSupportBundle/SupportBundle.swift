@@ -36,8 +36,7 @@ package struct SupportBundle {
   /// Adds the newest run record that does not name another cluster.
   package mutating func addLastRun(of cluster: String?) {
     let last = RunHistory.list().last { entry in
-      let events = (try? RunHistory.read(entry.path))?.lines.map(\.event) ?? []
-      let recorded = RunExcerpt(started: entry.started, events: events).start?.cluster
+      let recorded: String? = (try? RunHistory.excerpt(of: entry))?.run.start?.cluster
       return recorded == nil || recorded == cluster
     }
     collectPart("last-run.jsonl") { bundle in

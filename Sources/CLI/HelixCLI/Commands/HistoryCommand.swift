@@ -76,10 +76,11 @@ struct HistoryCommand: AsyncParsableCommand {
   }
 
   /// Returns a run, or nil with a warning if its record is unreadable.
-  private func read(_ entry: RunHistory.Entry, on console: Console) -> (RunExcerpt, Diagnostic?)? {
+  private func read(_ entry: RunHistory.Entry, on console: Console) -> (
+    run: RunExcerpt, damage: Diagnostic?
+  )? {
     do throws(Diagnostic) {
-      let record = try RunHistory.read(entry.path)
-      return (RunExcerpt(started: entry.started, events: record.lines.map(\.event)), record.damage)
+      return try RunHistory.excerpt(of: entry)
     } catch {
       console.report([error.asWarning])
       return nil
@@ -91,7 +92,7 @@ struct HistoryCommand: AsyncParsableCommand {
     let newest = try RunHistory.find(RunHistory.last)
     let selection: RunSelection = self.selection
     let entry: RunHistory.Entry? = RunHistory.list().last { entry in
-      read(entry, on: console).map { selection.includes($0.0) } == true
+      read(entry, on: console).map { selection.includes($0.run) } == true
     }
     guard let entry else {
       throw Diagnostic(

@@ -88,6 +88,27 @@ package enum RunHistory {
   ///
   /// - Throws: A `Diagnostic` if the run record does not exist or a complete line is invalid.
   package static func read(_ path: String) throws(Diagnostic) -> Contents {
+    try read(path) { _ in true }
+  }
+
+  /// Returns the summary of a run, and the warning about a damaged line that it needs.
+  ///
+  /// Only the lines that may start or end the run, or report a failure, are parsed.
+  package static func excerpt(of entry: Entry) throws(Diagnostic) -> (
+    run: RunExcerpt, damage: Diagnostic?
+  ) {
+    let contents: Contents = try read(entry.path) { (row: ArraySlice<UInt8>) -> Bool in
+      ["run-", "failed"].contains(where: Array(row).containsText)
+    }
+    return (
+      RunExcerpt(started: entry.started, events: contents.lines.map(\.event)), contents.damage
+    )
+  }
+
+  /// Parses the wanted lines, and the first one, which has the format's version.
+  private static func read(_ path: String, where isWanted: (ArraySlice<UInt8>) -> Bool)
+    throws(Diagnostic) -> Contents
+  {
     guard let bytes = try contents(of: path) else {
       throw Diagnostic("run record \"\(path)\" does not exist")
     }
@@ -96,7 +117,7 @@ package enum RunHistory {
     var contents: (lines: [RunRecord.Line], damage: Diagnostic?, isTruncated: Bool) = (
       [], nil, false
     )
-    for (index, row) in rows.enumerated() {
+    for (index, row) in rows.enumerated() where index == 0 || isWanted(row) {
       do {
         contents.lines.append(try decodeLine(Data(row)))
       } catch let newer as NewerVersionError {

@@ -131,6 +131,18 @@ struct RunRecordTests {
     #expect(diagnostic.place == .host("master-1", address: "10.77.0.11"))
   }
 
+  @Test("a summary equals that of all events, and does not parse the other lines")
+  func excerpt() throws {
+    let scratch = try ScratchFolder()
+    let text = String(decoding: try contents(of: fixture("record-v1.jsonl")) ?? [], as: UTF8.self)
+    try scratch.write(text + "not an event\n", to: "run.jsonl")
+    let whole = try RunHistory.read(scratch.file("run.jsonl"))
+    let (run, damage) = try RunHistory.excerpt(of: RunHistory.find(scratch.file("run.jsonl")))
+    #expect(run == RunExcerpt(started: "", events: whole.lines.map(\.event)))
+    #expect(run.failures.count == 1 && run.end != nil)
+    #expect(whole.damage != nil && damage == nil)
+  }
+
   @Test("rejects a run record with a newer format version")
   func newerFormat() throws {
     let scratch = try ScratchFolder()
