@@ -1,3 +1,4 @@
+import Dispatch
 import FoundationEssentials
 import Glibc
 package import HelixModel
@@ -83,7 +84,18 @@ package final class DiskSourceReader: SourceReader {
     return try names(in: path) != nil
   }
 
-  package func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
+  package func kustomizeOutputs(_ folders: [String]) -> [Result<String, Diagnostic>] {
+    let outputs = Mutex<[Int: Result<String, Diagnostic>]>([:])
+    DispatchQueue.concurrentPerform(iterations: folders.count) { (index: Int) in
+      let output = Result<String, Diagnostic> { () throws(Diagnostic) -> String in
+        try kustomizeOutput(folders[index])
+      }
+      outputs.withLock { $0[index] = output }
+    }
+    return outputs.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value)
+  }
+
+  private func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
     let call = Self.kustomizePrefix + folder
     let result: Program.Result
     do throws(Program.Failure) {

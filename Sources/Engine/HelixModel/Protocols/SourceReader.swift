@@ -20,10 +20,10 @@ package protocol SourceReader: Sendable {
   func isDirectory(at path: String) throws(Diagnostic) -> Bool
   /// The paths that Ansible searches for ansible.cfg, in order.
   var ansibleConfigurations: [String] { get }
-  /// Runs the user's `kubectl kustomize` on a directory and returns its output.
+  /// Runs the user's `kubectl kustomize` on each directory, and returns the outputs in the same order.
   ///
-  /// - Throws: a `Diagnostic` if the command fails or its output is empty.
-  func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String
+  /// An empty output is a failure.
+  func kustomizeOutputs(_ folders: [String]) -> [Result<String, Diagnostic>]
   /// Decrypts ansible-vault text; returns nil if the current command needs no secrets.
   ///
   /// `forRedaction` forces decryption, so that the value can be redacted from output.
@@ -78,8 +78,8 @@ extension SourceReader {
 
   package func isExecutable(_ path: String) -> Bool { false }
 
-  package func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
-    throw Diagnostic("cannot run kustomize for \(folder) in this context")
+  package func kustomizeOutputs(_ folders: [String]) -> [Result<String, Diagnostic>] {
+    folders.map { .failure(Diagnostic("cannot run kustomize for \($0) in this context")) }
   }
 
   package func bytes(of path: String) throws(Diagnostic) -> [UInt8]? {

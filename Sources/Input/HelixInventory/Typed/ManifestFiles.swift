@@ -12,6 +12,8 @@ struct ManifestFiles {
   /// The skipped or failed kustomizations in each group of the last `read`.
   private(set) var unbuilt: [[UnbuiltKustomization]] = []
   private let buildsKustomizations: Bool
+  /// The output of kubectl for each kustomization.yaml of the current `read`.
+  private var builds: [ExactText: Result<String, Diagnostic>] = [:]
 
   init(reader: any SourceReader, buildsKustomizations: Bool = false) {
     self.reader = reader
@@ -32,17 +34,16 @@ struct ManifestFiles {
   mutating func read(
     _ groups: [[Located<String>]], emptyMessage: EmptyFolderMessage = Self.emptyMessage
   ) -> [[ManifestObject]] {
-    var seen: Set<ExactText> = []
+    let listed: [[Located<String>]] = list(groups, emptyMessage)
+    if buildsKustomizations { buildKustomizations(among: listed.joined().map(\.value)) }
     var objects: [ManifestObject] = []
     var ends: [Int] = []
     unbuilt = []
-    for paths in groups {
+    for files in listed {
       unbuilt.append([])
-      for path in paths {
-        for file in files(below: path, emptyMessage) where seen.insert(ExactText(file)).inserted {
-          guard let source = readSource(file, at: path.location) else { continue }
-          objects += source.documents.compactMap { object($0, in: source) }
-        }
+      for file in files {
+        guard let source = readSource(file.value, at: file.location) else { continue }
+        objects += source.documents.compactMap { object($0, in: source) }
       }
       ends.append(objects.count)
     }
@@ -61,6 +62,19 @@ extension ManifestFiles {
     var origin: SecretDocument.Origin
     /// Maps each ciphertext to its secret name.
     var secretNamesByCiphertext: [String: SecretName] = [:]
+  }
+
+  /// Returns the files of each group, each at the location of the path that lists it.
+  private mutating func list(_ groups: [[Located<String>]], _ emptyMessage: EmptyFolderMessage)
+    -> [[Located<String>]]
+  {
+    var seen: Set<ExactText> = []
+    return groups.map { (paths: [Located<String>]) -> [Located<String>] in
+      paths.flatMap { (path: Located<String>) -> [Located<String>] in
+        files(below: path, emptyMessage).filter { seen.insert(ExactText($0)).inserted }
+          .map { Located($0, at: path.location) }
+      }
+    }
   }
 
   private mutating func files(
@@ -108,7 +122,7 @@ extension ManifestFiles {
           "correct the path, or create the file", place)
         return nil
       }
-      if isKustomization(file) { return try buildKustomization(Self.folder(of: file), at: file) }
+      if isKustomization(file) { return try readKustomization(file) }
       if file.hasSuffix(".j2") { reportTemplate(text, file: file, at: place) }
       if let source = try parseEncryptedFile(text, file: file) { return source }
       let documents: [YAMLNode] = try parse(text, file: file)
@@ -170,16 +184,29 @@ extension ManifestFiles {
     return ["kustomization.yaml", "kustomization.yml"].contains(name)
   }
 
-  /// Builds a kustomization with kubectl; source locations refer to kubectl's output.
-  private mutating func buildKustomization(_ folder: String, at file: String) throws -> Source? {
-    let folder = folder.isEmpty ? "." : String(folder.dropLast())
-    guard buildsKustomizations else {
+  private static func directory(ofKustomization file: String) -> String {
+    let folder: String = Self.folder(of: file)
+    return folder.isEmpty ? "." : String(folder.dropLast())
+  }
+
+  /// Builds all kustomizations with one request, so that the reader can run them in parallel.
+  private mutating func buildKustomizations(among files: [String]) {
+    let found: [String] = files.filter(isKustomization)
+    let outputs: [Result<String, Diagnostic>] = reader.kustomizeOutputs(
+      found.map(Self.directory(ofKustomization:)))
+    builds = Dictionary(uniqueKeysWithValues: zip(found.map { ExactText($0) }, outputs))
+  }
+
+  /// Parses the build of a kustomization; source locations refer to kubectl's output.
+  private mutating func readKustomization(_ file: String) throws -> Source? {
+    let folder: String = Self.directory(ofKustomization: file)
+    guard let build = builds[ExactText(file)] else {
       addUnbuilt(folder, error: nil)
       return nil
     }
     let text: String
     do throws(Diagnostic) {
-      text = try reader.kustomizeOutput(folder)
+      text = try build.get()
     } catch {
       var placed = error
       placed.place = .source(SourceLocation(file: file))

@@ -23,7 +23,9 @@ struct EncryptedManifestsTests {
     let files: [String: String]
     func text(of path: String) -> String? { files[path] }
     func names(in folder: String) -> [String]? { ConfiguredReader(files: files).names(in: folder) }
-    func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String { files["built"] ?? "" }
+    func kustomizeOutputs(_ folders: [String]) -> [Result<String, Diagnostic>] {
+      folders.map { _ in .success(files["built"] ?? "") }
+    }
   }
 
   private func read(_ files: [String: String], _ section: String = Self.manifestsSection)

@@ -11,8 +11,8 @@ struct KustomizeOnDemandTests {
     let disk = DiskSourceReader()
     func text(of path: String) throws(Diagnostic) -> String? { try disk.text(of: path) }
     func names(in folder: String) throws(Diagnostic) -> [String]? { try disk.names(in: folder) }
-    func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
-      throw Diagnostic("offline")
+    func kustomizeOutputs(_ folders: [String]) -> [Result<String, Diagnostic>] {
+      folders.map { _ in .failure(Diagnostic("offline")) }
     }
   }
 

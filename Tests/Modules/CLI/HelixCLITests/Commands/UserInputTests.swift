@@ -1,3 +1,4 @@
+import Foundation
 import TestSupport
 import Testing
 
@@ -121,6 +122,33 @@ struct UserInputTests {
       """)
     #expect(result.status == 0 && result.errors.contains("is damaged"), "\(result.all)")
     #expect(result.output.hasPrefix("20270101T000000Z") && result.output.count <= 101)
+  }
+
+  @Test(
+    "builds kustomizations at the same time, and attributes each result to its directory",
+    .enabled(if: ProcessInfo.processInfo.activeProcessorCount > 1))
+  func parallelKustomizations() throws {
+    let result = try project.shell(
+      #"""
+      mkdir -p two/inventory two/bin two/apps/a two/apps/b; cd two
+      touch apps/a/kustomization.yaml apps/b/kustomization.yaml
+      echo 'all: { hosts: { m: { ansible_host: 192.0.2.1 } } }' >inventory/hosts.yaml
+      printf '%s\n' 'cluster: home' 'manifests: { files: [apps] }' \
+        'k3s: { version: v1.29.15+k3s1, servers: m, token: { secret: t } }' >inventory/cluster.yaml
+      echo '- { hosts: all, roles: [helix.infra.manifests] }' >play.yaml
+      cat >bin/kubectl <<'END'
+      #!/bin/sh
+      touch "$2.started"
+      for _ in $(seq 600); do
+        if [ -e apps/a.started ] && [ -e apps/b.started ]; then echo "together in $2" >&2; exit 1; fi
+        sleep 0.1
+      done
+      END
+      chmod +x bin/kubectl
+      PATH=$PWD/bin:$PATH helix-infra validate play.yaml
+      """#)
+    let mentions = result.all.matches(of: /(?:kustomize|together in) apps\/(.)/).map(\.1)
+    #expect(mentions == ["a", "a", "b", "b"], "\(result.all)")
   }
 
   @Test("exec limits a local host's output, and keeps it after a timeout")
