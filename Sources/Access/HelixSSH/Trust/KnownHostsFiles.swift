@@ -16,22 +16,26 @@ final class KnownHostsFiles: Sendable {
 
   /// Returns the entries of the files; a missing file is treated as empty.
   func read(_ paths: [String]) async throws(SSHError) -> KnownHosts {
-    let earlier = cache.withLock { $0[paths] }
     let result = await blocking { () -> Result<Snapshot, HostKeyProblem> in
-      let stamps = paths.map { FileStamp($0) }
-      if let earlier, earlier.stamps == stamps { return .success(earlier) }
-      return Self.parse(paths).map { Snapshot(known: $0, stamps: stamps) }
+      // The lock is held while parsing, so that hosts that connect at the same time share the result.
+      self.cache.withLock { cache -> Result<Snapshot, HostKeyProblem> in
+        let stamps = paths.map { FileStamp($0) }
+        if let earlier = cache[paths], earlier.stamps == stamps { return .success(earlier) }
+        let parsed = Self.parse(paths).map { Snapshot(known: $0, stamps: stamps) }
+        cache[paths] = try? parsed.get()
+        return parsed
+      }
     }
-    let snapshot = try result.mapError(SSHError.hostKey).get()
-    cache.withLock { $0[paths] = snapshot }
-    return snapshot.known
+    return try result.mapError(SSHError.hostKey).get().known
   }
 
   /// Appends a key to a file in a single write, and invalidates the cache.
   func append(_ key: HostKey, name: String, to path: String) async throws(SSHError) {
     let line = "\(name) \(key.algorithm) \(Base64.encode(key.blob))\n"
-    let result = await blocking { Self.append(line, to: path) }
-    cache.withLock { $0 = [:] }
+    let result = await blocking { () -> Result<Void, HostKeyProblem> in
+      defer { self.cache.withLock { $0 = [:] } }
+      return Self.append(line, to: path)
+    }
     try result.mapError(SSHError.hostKey).get()
   }
 
