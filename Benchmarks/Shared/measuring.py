@@ -23,14 +23,15 @@ def timed(
     command: Sequence[str | os.PathLike[str]],
     folder: pathlib.Path,
     environment: Mapping[str, str] | None = None,
+    expected: int = 0,
 ) -> Took:
-    """Run a command, which must succeed, and say what it took."""
+    """Run a command, which must exit with the expected status, and say what it took."""
     start = time.monotonic()
     child = subprocess.Popen(
         command, cwd=folder, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
     )
     _, ended, usage = os.wait4(child.pid, 0)
     wall = (time.monotonic() - start) * 1000
-    if status := os.waitstatus_to_exitcode(ended):
+    if (status := os.waitstatus_to_exitcode(ended)) != expected:
         raise SystemExit(f"{command} ended with {status}")
     return Took(wall, (usage.ru_utime + usage.ru_stime) * 1000, usage.ru_maxrss / 1024)

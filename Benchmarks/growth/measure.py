@@ -1,9 +1,11 @@
 """Measures how time and memory grow with what is read; see ./run."""
 
 import argparse
+import base64
 import os
 import pathlib
 import platform
+import random
 import subprocess
 import tempfile
 from collections.abc import Callable
@@ -98,24 +100,79 @@ def manifests(folder: pathlib.Path, times: int) -> list[str]:
     return ["validate", "play.yaml"]
 
 
+def helix(folder: pathlib.Path, *words: str) -> str:
+    """Run a command that prepares a measurement, and return its output."""
+    return subprocess.run(
+        [BINARY, *words], cwd=folder, env=KEYS, check=True, capture_output=True, text=True
+    ).stdout
+
+
+def encrypt(folder: pathlib.Path, name: str, text: str) -> None:
+    """Write a SOPS file with a new key."""
+    recipient = helix(folder, "secrets", "keygen", "-o", "age.key").strip()
+    write(folder / ".sops.yaml", f"creation_rules:\n  - age: {recipient}\n")
+    write(folder / name, text)
+    helix(folder, "secrets", "encrypt", "-i", name)
+
+
 def secrets(folder: pathlib.Path, times: int) -> list[str]:
     """An encrypted file of 1,000 values."""
-
-    def helix(*words: str) -> str:
-        return subprocess.run(
-            [BINARY, "secrets", *words],
-            cwd=folder,
-            env=KEYS,
-            check=True,
-            capture_output=True,
-            text=True,
-        ).stdout
-
-    recipient = helix("keygen", "-o", "age.key").strip()
-    write(folder / ".sops.yaml", f"creation_rules:\n  - age: {recipient}\n")
-    write(folder / "a.yaml", "".join(f"key-{n}: value {n}\n" for n in range(1000 * times)))
-    helix("encrypt", "-i", "a.yaml")
+    encrypt(folder, "a.yaml", "".join(f"key-{n}: value {n}\n" for n in range(1000 * times)))
     return ["secrets", "decrypt", "a.yaml"]
+
+
+def local_task(folder: pathlib.Path, task: str) -> None:
+    """Write a project with one task for this machine."""
+    write(
+        folder / "inventory/hosts.yaml", "all: { hosts: { here: { ansible_connection: local } } }"
+    )
+    write(folder / "playbooks/site.yaml", f"- {{ hosts: all, tasks: [{task}] }}")
+
+
+def replace_file(folder: pathlib.Path, old: list[str], new: list[str]) -> list[str]:
+    """Write a project that replaces the lines of a file."""
+    write(folder / "dest", "\n".join(old))
+    write(folder / "playbooks/new", "\n".join(new))
+    local_task(folder, f"{{ copy: {{ src: new, dest: {folder}/dest }} }}")
+    return ["plan"]
+
+
+def large_secret(folder: pathlib.Path, times: int) -> list[str]:
+    """An unused secret of 3 KB, beside a diff that must be redacted."""
+    value = base64.b64encode(random.Random(0).randbytes(2250 * times)).decode()
+    encrypt(folder, "inventory/group_vars/all.sops.yaml", f"blob: x{value}\n")
+    return replace_file(folder, ["old"], ["new"])
+
+
+def rewritten(folder: pathlib.Path, times: int) -> list[str]:
+    """A file of 100 lines that all change."""
+    numbers = range(100 * times)
+    return replace_file(folder, [f"a{n}" for n in numbers], [f"b{n}" for n in numbers])
+
+
+def shuffled(folder: pathlib.Path, times: int) -> list[str]:
+    """A file of 100 lines that get another order."""
+    lines = [f"a{n}" for n in range(100 * times)]
+    return replace_file(folder, lines, random.Random(0).sample(lines, len(lines)))
+
+
+def simulation(folder: pathlib.Path, times: int) -> list[str]:
+    """20 simulated runs of 30 steps."""
+    copy = f"{{ content: x, dest: '{folder}/{{{{ item }}}}' }}"
+    local_task(folder, f"{{ copy: {copy}, loop: {list(range(30 * times))} }}")
+    helix(folder, "plan", "--out", "saved.plan")
+    return ["simulate", "saved.plan", "--runs", "20"]
+
+
+def undefined(folder: pathlib.Path, times: int) -> list[str]:
+    """30 variables, and as many tasks that misspell one."""
+    numbers = range(30 * times)
+    hosts(folder, 1, "  vars:\n" + "".join(f"    setting_{n}: x\n" for n in numbers))
+    tasks = "".join(
+        f"    - copy: {{ dest: /etc/{n}, content: '{{{{ seting_{n} }}}}' }}\n" for n in numbers
+    )
+    write(folder / "play.yaml", f"- hosts: all\n  tasks:\n{tasks}")
+    return ["validate", "play.yaml"]
 
 
 SUBJECTS: dict[str, Callable[[pathlib.Path, int], list[str]]] = {
@@ -125,7 +182,13 @@ SUBJECTS: dict[str, Callable[[pathlib.Path, int], list[str]]] = {
     "template of all hosts, on 30 hosts": templates,
     "manifests: 30 files": manifests,
     "secrets: 1,000 values": secrets,
+    "plan: an unused secret of 3 KB": large_secret,
+    "plan: 100 rewritten lines": rewritten,
+    "plan: 100 shuffled lines": shuffled,
+    "simulate: 20 runs of 30 steps": simulation,
+    "validate: 30 undefined variables": undefined,
 }
+INVALID_INPUT = 64
 
 
 def least(looks: list[Took]) -> Took:
@@ -156,7 +219,8 @@ def main() -> None:
                 folder = pathlib.Path(name) / f"{make.__name__}-{times}"
                 folder.mkdir()
                 command = [BINARY, *make(folder, times)]
-                took.append(least([timed(command, folder, KEYS) for _ in range(rounds)]))
+                status = INVALID_INPUT if make is undefined else 0
+                took.append(least([timed(command, folder, KEYS, status) for _ in range(rounds)]))
             costs = [max(one.cpu - start.cpu, 0.1) for one in took]
             # From 10 to 100: what is usual takes so little that its time is mostly chance.
             growth = costs[-1] / costs[-2] / 10 if len(sizes) == 3 else 1
