@@ -27,6 +27,8 @@ struct StepBatch: Sendable {
   /// The time at which the changes were complete; nil before the first round.
   private var pollingStart: Duration?
   private var lastProgress = Duration.zero
+  /// The time until the next poll, which grows with the duration of the last one.
+  private var pause: Duration = .zero
 
   /// Returns nil unless a batch saves commands.
   init?(_ steps: [Step], work: [StepID: BatchableWork]) {
@@ -52,14 +54,11 @@ struct StepBatch: Sendable {
     } else {
       try? await clock.sleep(for: pause)
     }
+    let start: Duration = clock.now
     record(await poll(runner.context), at: clock.now)
+    pause = min(.seconds(10), max(.seconds(2), (clock.now - start) * 2))
     let isStalled = clock.now - lastProgress >= Self.stallLimit
     return release { isStalled || $0.pendingChecks.isEmpty }
-  }
-
-  /// The time between two polls, which grows with their cost.
-  private var pause: Duration {
-    .seconds(min(10, max(2, members.flatMap(\.pendingChecks).count / 10)))
   }
 
   private mutating func release(where isLeaving: (Member) -> Bool) -> [Step] {

@@ -24,5 +24,5 @@ if "$is_unknown"; then
     -o jsonpath='{.items[*].metadata.annotations}')
   case $helix_annotations in *'"kubectl.kubernetes.io/last-applied-configuration":'*) exit 1 ;; esac
 fi
-# `helix_apply` would force all objects because of a conflict in one.
-helix_apply_once ${helix_force:+"$helix_force"}
+# `helix_apply` would force all objects because of a conflict in one. query-objects.sh explains --validate=false.
+helix_apply_once --validate=false ${helix_force:+"$helix_force"}

@@ -64,7 +64,7 @@ extension RealObjectsTests {
     #expect(summary.verdict == .done, "\(summary.failures)")
     let applying = try takeCalls(of: api)
     #expect(applying.count <= 9)
-    #expect(!applying.contains { $0.contains("--validate") })
+    #expect(applying.count { $0.contains("--validate=false") } == 2)
 
     let next = try planRole(manifests, on: api)
     #expect(next.pendingChanges.isEmpty && next.deferred.isEmpty)
