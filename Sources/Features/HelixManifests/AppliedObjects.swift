@@ -172,7 +172,14 @@ struct AppliedObjectsConfigMap: Resource {
     _ facts: inout FactReader
   ) throws(Diagnostic) -> (objects: AppliedObjects, host: HostName)? {
     guard case .available(let host) = try api.availability(&facts) else { return nil }
-    return (try readRecord(&facts, on: host), host)
+    // Every removal reads the record.
+    let applied: AppliedObjects = try facts.sharedView(
+      AppliedObjects.self, variant: [host.rawValue]
+    ) {
+      (facts: inout FactReader) throws(Diagnostic) -> AppliedObjects in
+      try readRecord(&facts, on: host)
+    }
+    return (applied, host)
   }
 
   /// Reads the record of applied objects.

@@ -30,5 +30,22 @@ enum ObjectBatch {
     ]
   }
 
+  /// Returns the shared counterparts of the three instructions of an `ObjectRemoval`.
+  static func removal(
+    of object: ManifestObject, deletion: Instruction, wait: Instruction, untracking: Instruction
+  ) -> BatchableWork {
+    let key: String = AppliedObjects.key(of: object)
+    let value: String = AppliedObjects.value(of: object)
+    return BatchableWork(
+      change: .init(script: deletionScript, input: "\(key) \(value)", replaces: [deletion]),
+      checks: [.init(script: deletionCheckScript, input: value, replaces: [wait])],
+      completion: .init(
+        script: untrackingScript, input: JSONText.write(.text(key)), replaces: [untracking]))
+  }
+
   private static let checkScript = renderScript(.checkRollouts)
+  private static let deletionScript: String = renderScript(.deleteObjects)
+  private static let deletionCheckScript: String = renderScript(.checkDeletions)
+  private static let untrackingScript: String = renderScript(
+    .untrackObjects(namespace: AppliedObjects.namespace, name: AppliedObjects.name))
 }

@@ -140,6 +140,12 @@ struct ObjectRemoval: Resource {
     // The object's replacement may still be rolling out, so wait for every rollout, even those marked `isDetached`.
     change.dependencies += Dependency.on(
       record.objects.map(ClusterObject.address), .succeededIfDetached)
+    // The errors about a Secret are filtered, which a shared command cannot do.
+    if !object.isSecret, let step = change.steps.first {
+      change.batchableWork[step.id] = ObjectBatch.removal(
+        of: object, deletion: step.instructions[0], wait: step.instructions[1],
+        untracking: step.instructions[2])
+    }
     return .change(change)
   }
 

@@ -27,10 +27,17 @@ package struct BatchableWork: Sendable {
   /// The read-only script receives a number and a tab before each line, and prints `NUMBER ready` or `NUMBER pending`.
   /// If it prints neither, the step leaves the batch.
   package let checks: [Part]
+  /// The step's last instructions, whose script runs for the steps that have completed all others in the same poll.
+  ///
+  /// It must be the same script for all steps with the same change script.
+  package let completion: Part?
 
-  package init(setup: [Instruction] = [], change: Part? = nil, checks: [Part]) {
+  package init(
+    setup: [Instruction] = [], change: Part? = nil, checks: [Part], completion: Part? = nil
+  ) {
     self.setup = setup
     self.change = change
     self.checks = checks
+    self.completion = completion
   }
 }

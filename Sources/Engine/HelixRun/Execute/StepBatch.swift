@@ -49,7 +49,10 @@ struct StepBatch: Sendable {
   mutating func runRound(_ runner: StepRunner) async -> [Step] {
     let clock = runner.context.clock
     if pollingStart == nil {
-      guard await makeChanges(runner) else { return release { _ in true } }
+      let setup: [Instruction] = members.flatMap(\.work.setup).uniqued()
+      guard await perform(setup, then: \.change, of: Array(members.indices), runner) else {
+        return release { _ in true }
+      }
       (pollingStart, lastProgress) = (clock.now, clock.now)
     } else {
       try? await clock.sleep(for: pause)
@@ -57,6 +60,10 @@ struct StepBatch: Sendable {
     let start: Duration = clock.now
     record(await poll(runner.context), at: clock.now)
     pause = min(.seconds(10), max(.seconds(2), (clock.now - start) * 2))
+    let finishing: [Int] = members.indices.filter {
+      members[$0].step.instructions == members[$0].work.completion?.replaces
+    }
+    if !finishing.isEmpty { _ = await perform([], then: \.completion, of: finishing, runner) }
     let isStalled = clock.now - lastProgress >= Self.stallLimit
     return release { isStalled || $0.pendingChecks.isEmpty }
   }
@@ -66,20 +73,23 @@ struct StepBatch: Sendable {
     return members.filter(isLeaving).map(\.step)
   }
 
-  /// Runs the setup and all changes as one step, and returns whether it succeeded.
-  private mutating func makeChanges(_ runner: StepRunner) async -> Bool {
-    var shared = members[0].step
-    shared.instructions = members.flatMap(\.work.setup).uniqued()
-    let changes = members.compactMap(\.work.change)
+  /// Runs the setup and one part of the selected members as one step, and returns whether it succeeded.
+  private mutating func perform(
+    _ setup: [Instruction], then part: (BatchableWork) -> BatchableWork.Part?, of selected: [Int],
+    _ runner: StepRunner
+  ) async -> Bool {
+    var shared = members[selected[0]].step
+    shared.instructions = setup
+    let changes: [BatchableWork.Part] = selected.compactMap { part(members[$0].work) }
     if let script = changes.first?.script {
       let input = TemplateText(changes.map { $0.input + "\n" }.joined())
       shared.instructions.append(
         .feed(StdinScript("make \(changes.count) changes together", script: script, input: input)))
     }
     guard await runner.run(shared) == .done else { return false }
-    for index in members.indices {
-      let work = members[index].work
-      members[index].complete(work.setup + (work.change?.replaces ?? []))
+    for index in selected {
+      let replaced: [Instruction] = part(members[index].work)?.replaces ?? []
+      members[index].complete(setup + replaced)
     }
     return true
   }

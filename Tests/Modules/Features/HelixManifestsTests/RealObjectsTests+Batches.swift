@@ -78,6 +78,38 @@ extension RealObjectsTests {
   }
 
   @Test(
+    "a batch deletes only what helix-infra still manages, and tracks an object until it is gone",
+    .long, arguments: RealAPI.versions)
+  func removalInBatch(version: String) async throws {
+    let api = try RealAPI(version)
+    try resetRecord(on: api)
+    defer { try? resetRecord(on: api) }
+    let manifests = (["kept", "adopted", "held"] + (0..<20).map { "map-\($0)" }).map {
+      Self.configMap(named: $0)
+    }
+    try #require(await api.execute(try planRole(manifests, on: api)).verdict == .done)
+    let pruning = try planRole([manifests[0]], on: api)
+    try api.kubectl("delete configmap adopted map-0")
+    try api.kubectl("apply --server-side --field-manager=other -f -", input: manifests[1])
+    try api.kubectl(#"patch configmap held -p '{"metadata":{"finalizers":["a.example/b"]}}'"#)
+    let tracked = { @Sendable () throws -> Int in
+      let record = "get --raw /api/v1/namespaces/kube-system/configmaps/\(AppliedObjects.name)"
+      return try api.kubectl(record).ranges(of: "v1 ConfigMap").count
+    }
+    _ = try takeCalls(of: api)
+
+    let summary = await api.execute(pruning) {
+      guard try tracked() == 2 else { return }
+      try api.kubectl(#"patch configmap held -p '{"metadata":{"finalizers":null}}'"#)
+    }
+    #expect(summary.verdict == .done, "\(summary.failures)")
+    #expect(try takeCalls(of: api).count { $0.contains(" delete ") } == 1)
+    #expect(try tracked() == 1)
+    #expect(
+      try api.kubectl("get configmaps -o 'jsonpath={.items[*].metadata.name}'") == "adopted kept")
+  }
+
+  @Test(
     "a misspelt field fails only its object, and the error names the file",
     arguments: RealAPI.versions)
   func misspeltFieldInBatch(version: String) async throws {

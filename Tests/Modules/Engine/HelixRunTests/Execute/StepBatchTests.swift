@@ -53,6 +53,38 @@ struct StepBatchTests {
     #expect(counts == ["change-all": 1, "check-all": 2, "check-b": 1])
   }
 
+  @Test(
+    "only steps whose checks have passed share a completion, or else run their own",
+    arguments: [0, 1])
+  func completion(status: Int) async throws {
+    var steps: [Step] = []
+    var notes = PlanNotes()
+    for name in ["a", "b", "c"] {
+      let parts = ["check", "end"].map {
+        BatchableWork.Part(
+          script: "\($0)-all;", input: "<\(name)>", replaces: [.run(script: "\($0)-\(name);")])
+      }
+      steps.append(step(name, instructions: parts.flatMap(\.replaces)))
+      notes.batchableWork[id(name)] = BatchableWork(checks: [parts[0]], completion: parts[1])
+    }
+    var plan = Plan(changes: [], graph: try StepGraph(steps))
+    plan.notes = notes
+    let shell = ScriptedShell(
+      "web-1",
+      [
+        ("check-all;", respondInOrder([CommandOutput(status: 0, output: "0 ready\n2 ready\n")])),
+        ("end-all;", respondInOrder([CommandOutput(status: status)])),
+        (";", respondInOrder([CommandOutput(status: 0)])),
+      ])
+    let run = TestRun(shells: [shell], clock: NoTimeoutClock())
+    let summary = await Executor(context: run.context, parallelism: 2, events: run.log).run(plan)
+    #expect(summary.counts == ["done": 3])
+    let commands = shell.commands.map(\.lineAndStdin)
+    #expect(commands.filter { $0.contains("end-all;") }.map { $0.contains("<a>\n<c>\n") } == [true])
+    let own = ["a", "b", "c"].filter { name in commands.contains { $0.contains("end-\(name);") } }
+    #expect(own == (status == 0 ? ["b"] : ["a", "b", "c"]))
+  }
+
   @Test("a step that makes no progress waits separately")
   func stalledCheck() async throws {
     let counts = try await scripts(polls: ["0 ready\n1 pending\n2 ready\n", "0 pending\n"])
