@@ -142,14 +142,17 @@ extension RealObjectsTests {
 
   @Test(
     "a failed release is retried only after its Job has stopped", .long,
-    arguments: RealAPI.versions, ["1", "2"])
-  func retriesFailedRelease(version: String, chartVersion: String) throws {
+    arguments: RealAPI.versions, ["nothing", "version", "label, without a wait"])
+  func retriesFailedRelease(version: String, changed: String) throws {
     let api = try RealAPI(version)
     try api.createCRD("HelmChart", "helmcharts", "helm.cattle.io")
-    func chart(_ version: String) throws -> ClusterObject {
-      try api.object(
+    func chart(changing part: String) throws -> ClusterObject {
+      let label = #","labels":{"a":"b"},"annotations":{"helix.infra/wait":"false"}"#
+      return try api.object(
         Self.manifest(
-          "helm.cattle.io/v1 HelmChart", "db", #""spec":{"chart":"db","version":"\#(version)"}"#))
+          "helm.cattle.io/v1 HelmChart", "db",
+          #""spec":{"chart":"db","version":"\#(part == "version" ? 2 : 1)"}"#,
+          metadata: part.hasPrefix("label") ? label : ""))
     }
     func performChanges(of chart: ClusterObject, afterEach: () throws -> Void = {}) throws {
       for instruction in try #require(try api.plan([chart]).graph.steps.first).instructions {
@@ -158,7 +161,7 @@ extension RealObjectsTests {
         try afterEach()
       }
     }
-    try performChanges(of: chart("1"))
+    try performChanges(of: chart(changing: "nothing"))
     let pod = #"{"restartPolicy":"OnFailure","containers":[{"name":"helm","image":"helm:1"}]}"#
     try api.kubectl(
       "create -f -",
@@ -171,13 +174,13 @@ extension RealObjectsTests {
     }
     try #require(try pollBlocking { try !api.kubectl("get pods -o name").isEmpty })
 
-    try performChanges(of: chart(chartVersion)) {
+    try performChanges(of: chart(changing: changed)) {
       let remaining = try api.kubectl("get pods,secrets -o name")
       #expect(remaining == "secret/v1\n")
     }
     // helm-controller replaces the Job of changed content, and creates a missing one.
     let jobs = try api.kubectl("get jobs -o 'jsonpath={.items[*].spec.suspend}'")
-    #expect(jobs == (chartVersion == "2" ? "true" : ""))
+    #expect(jobs == (changed == "version" ? "true" : ""))
   }
 
   @Test(
