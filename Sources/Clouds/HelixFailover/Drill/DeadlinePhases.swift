@@ -28,7 +28,8 @@ struct DeadlinePhases: Sendable {
       try await runner.checkOwnership()
     } catch {
       // If this machine has stalled, a failover may have begun before the tags were set. Without the lock, no phase runs.
-      await run(groups.map(deadline.untagScript))
+      // A separate task is not cancelled by Ctrl-C.
+      await Task { await run(groups.map(deadline.untagScript)) }.value
       throw error
     }
   }
@@ -38,7 +39,7 @@ struct DeadlinePhases: Sendable {
     try await remove(deadline.removalInstructions(for: groups()), with: runner)
   }
 
-  /// Removes the deadline of a drill whose machines are gone.
+  /// Removes a reported deadline: after a drill, and before a failover switches traffic, in case a tag appeared late.
   func cleanUp(with runner: PhaseRunner) async throws {
     try await remove(cleanUpInstructions(), with: runner)
   }

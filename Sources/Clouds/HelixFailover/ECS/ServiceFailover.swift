@@ -264,7 +264,10 @@ private struct ECSServices: TargetServices {
     runner.stopTiming()
   }
 
-  func switchToServices() async throws { try await switchTraffic(to: name, state().addresses) }
+  func switchToServices() async throws {
+    try await home.drillDeadline(of: target).cleanUp(with: runner)
+    try await switchTraffic(to: name, state().addresses)
+  }
 
   /// Waits for a Ready node and cluster DNS, or relies on `checks` without access to the cluster, which ECS does not require.
   private func requireServingCluster() async throws {

@@ -165,6 +165,33 @@ struct DrillDeadlineTests: AWSShell {
     #expect(try size() == 3)
   }
 
+  @Test("a failover removes a tag that appears after it has started the tasks", .long)
+  func lateTag() throws {
+    try deploy("ecs")
+    try killAfterStart("drill")
+    try usePolicyWithoutSchedules()
+    try project.folder.program(
+      """
+      #!/bin/sh
+      PATH=${PATH#*:}
+      case $* in *' --desired-count 3')
+        for _ in 1 2 3; do
+          arn=$(aws ecs describe-services --cluster helix-home-spare --services page --include TAGS \\
+            --query 'services[0].serviceArn' --output text)
+          [ -e tagged ] || aws ecs tag-resource --resource-arn "$arn" --tags key=helix-drill,value=helix-home-spare >tagged
+        done ;;
+      esac
+      exec aws "$@"
+
+      """, "tagging/aws")
+    let failover = try shell(
+      "PATH=$PWD/tagging:$PATH \(helixInfra) failover apply spare --auto-approve")
+    try #require(
+      failover.status == 0 && (try shell("test -e tagged")).status == 0, "\(failover.all)")
+    #expect(try pass(minutes: 600) == ["denied"])
+    #expect(try size() == 3)
+  }
+
   @Test("starts no drill whose deadline is denied", .long, arguments: ["ec2", "ecs"])
   func deniedDeadline(platform: String) throws {
     try deploy(platform)
