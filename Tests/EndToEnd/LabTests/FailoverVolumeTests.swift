@@ -131,6 +131,8 @@ extension FailoverLab {
       """, to: "check")
     try declareTarget([
       "checks: [sh check]",
+      // The shop uses host networking, so a drill would otherwise stop it.
+      "unisolated-drills: true",
       "restore: { command: sh -e restore, backup: playbooks/restic/volumes backup }",
     ])
     try workingCopy.formCluster()
