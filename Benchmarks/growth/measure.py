@@ -124,7 +124,8 @@ def secrets(folder: pathlib.Path, times: int) -> list[str]:
 def local_task(folder: pathlib.Path, task: str) -> None:
     """Write a project with one task for this machine."""
     write(
-        folder / "inventory/hosts.yaml", "all: { hosts: { here: { ansible_connection: local } } }"
+        folder / "inventory/hosts.yaml",
+        "all: { hosts: { localhost: { ansible_connection: local } } }",
     )
     write(folder / "playbooks/site.yaml", f"- {{ hosts: all, tasks: [{task}] }}")
 
