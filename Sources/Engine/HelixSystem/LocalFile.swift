@@ -80,7 +80,7 @@ package enum LocalFile {
 
   /// Creates a new file and flushes it to disk; a partly written file is removed on failure.
   package static func create(
-    _ path: String, _ bytes: some Collection<UInt8>, mode: mode_t = 0o600
+    _ path: String, _ bytes: some Collection<UInt8>, mode: UInt32 = 0o600
   ) throws(SystemError) {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw .current }
@@ -109,7 +109,7 @@ package enum LocalFile {
 
   /// Replaces a file atomically; a failure leaves the old content in place.
   package static func replace(
-    _ path: String, with bytes: some Collection<UInt8>, mode: mode_t = 0o600
+    _ path: String, with bytes: some Collection<UInt8>, mode: UInt32 = 0o600
   ) throws(SystemError) {
     let draft = temporaryPath(of: path, "new")
     try create(draft, bytes, mode: mode)
@@ -123,7 +123,7 @@ package enum LocalFile {
 
   /// Sets the mode of a temporary file, flushes it to disk, and then renames it to `path`.
   package static func publish(
-    _ draft: String, as path: String, mode: mode_t
+    _ draft: String, as path: String, mode: UInt32
   ) throws(SystemError) {
     let descriptor = open(draft, O_RDWR | O_CLOEXEC)
     guard descriptor >= 0 else { throw .current }
@@ -149,7 +149,7 @@ package enum LocalFile {
   ///
   /// - Returns: false if the directory already existed.
   @discardableResult
-  package static func createDirectory(_ path: String, mode: mode_t = 0o700) throws(SystemError)
+  package static func createDirectory(_ path: String, mode: UInt32 = 0o700) throws(SystemError)
     -> Bool
   {
     if mkdir(path, mode) == 0 { return true }
@@ -252,7 +252,7 @@ package enum FileLock {
   /// - Returns: The result of `body`; nil if the wait timed out or the task was cancelled.
   /// - Throws: a `SystemError` if the file cannot be locked, or the error of `body`.
   package static func withLock<Value>(
-    _ path: String, mode: mode_t = 0o600, within limit: Duration = .zero,
+    _ path: String, mode: UInt32 = 0o600, within limit: Duration = .zero,
     _ body: (_ file: Int32) async throws -> Value
   ) async throws -> Value? {
     let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, mode)
