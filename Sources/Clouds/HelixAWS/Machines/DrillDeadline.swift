@@ -60,10 +60,14 @@ package struct DrillDeadline {
   /// Returns the instructions that revoke the schedules' access, delete them, and confirm that no tag is left.
   package func removalInstructions(for groups: [Group]) -> [Instruction] {
     guard !groups.isEmpty else { return [] }
+    // A stalled drill can set a tag after its removal, so each failed confirmation removes the tags again.
     let isRemoved: String = renderScript(
       """
       groups=$(\(renderScript(groupsScript))
-      ) && ! printf '%s' "$groups" | grep -q '"isTagged": [^f]'
+      ) && ! printf '%s' "$groups" | grep -q '"isTagged": [^f]' && exit
+      \(awsCLI)
+      \(groups.map { "\(untagCommand(for: $0)) || true" }.joined(separator: "\n"))
+      false
       """)
     // AWS may report a tag late, so every group is untagged. An error blocks the failover only while a tag is reported.
     let removals: [Instruction] = groups.map {
@@ -136,14 +140,16 @@ package struct DrillDeadline {
   }
 
   package func untagScript(for group: Group) -> String {
+    renderScript("\(awsCLI)\n\(untagCommand(for: group))")
+  }
+
+  private func untagCommand(for group: Group) -> String {
     let arguments: String = "--resource-arn \(shellQuoted(group.arn)) --tag-keys \(Self.tag)"
-    let command: String =
-      switch template.target.platform {
-      case .ec2: "aws autoscaling delete-tags --tags \(groupTag(of: group))"
-      case .eks: "aws eks untag-resource \(arguments)"
-      case .ecs: "aws ecs untag-resource \(arguments)"
-      }
-    return renderScript("\(awsCLI)\n\(command)")
+    return switch template.target.platform {
+    case .ec2: "aws autoscaling delete-tags --tags \(groupTag(of: group))"
+    case .eks: "aws eks untag-resource \(arguments)"
+    case .ecs: "aws ecs untag-resource \(arguments)"
+    }
   }
 
   private func groupTag(of group: Group) -> String {

@@ -39,7 +39,7 @@ struct DeadlinePhases: Sendable {
     try await remove(deadline.removalInstructions(for: groups()), with: runner)
   }
 
-  /// Removes a reported deadline: after a drill, and before a failover switches traffic, in case a tag appeared late.
+  /// Removes a reported deadline: after a drill, and after a failover has switched traffic, in case a tag appeared late.
   func cleanUp(with runner: PhaseRunner) async throws {
     try await remove(cleanUpInstructions(), with: runner)
   }

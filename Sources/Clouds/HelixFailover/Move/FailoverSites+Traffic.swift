@@ -7,7 +7,6 @@ import HelixSpec
 /// The phase that switches traffic to the active site.
 extension FailoverSites {
   func switchTraffic(to site: SiteName) async throws {
-    if site != .home { try await home.drillDeadline(of: target).cleanUp(with: runner) }
     try await resetDNSOfStoppedTargets(except: site)
     do {
       try await require(at: site) { $0.servingPhase }
@@ -17,6 +16,7 @@ extension FailoverSites {
       throw failure
     }
     try await listUnreadyWorkloads(at: site)
+    if site != .home { try await home.drillDeadline(of: target).cleanUp(with: runner) }
   }
 
   private func runChecksAndUpdateDNS(of site: SiteName) async throws {

@@ -272,9 +272,12 @@ struct DrillDeadlineTests: AWSShell {
     else {
       throw Diagnostic("the removal is not confirmed")
     }
-    #expect(try shell(confirmation.script).status != 0)
     #expect(try pass(minutes: 61) == ["sent"])
     #expect(try pass(minutes: 80) == ["sent", "sent"])
+    // The confirmation removes a tag that it finds, and succeeds only once AWS reports none.
+    #expect(try shell(confirmation.script).status != 0)
+    #expect(try shell(confirmation.script).status == 0)
+    try perform(deadline.tagInstructions(for: groups()))
     try usePolicyWithoutSchedules()
     try perform(deadline.removalInstructions(for: groups()))
     #expect(try pass(minutes: 80) == ["denied", "denied"])
