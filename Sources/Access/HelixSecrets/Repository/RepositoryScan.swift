@@ -1,11 +1,9 @@
-internal import Dispatch
 internal import FoundationEssentials
 internal import Glibc
 internal import HelixAge
 import HelixModel
 package import HelixSOPS
 internal import HelixSystem
-private import Synchronization
 
 /// The results of a scan of a repository, by file.
 package struct RepositoryScan: Sendable {
@@ -60,18 +58,14 @@ package struct RepositoryScan: Sendable {
     unencrypted: UnencryptedFiles? = nil, secretFiles: [String] = []
   ) {
     count = paths.count
-    let scanned = Mutex<[Int: File]>([:])
     let scanner = FileScanner(
       config: config, workingFolder: folder, isRepository: isRepository,
       unencrypted: isRepository ? unencrypted : nil,
       secretFiles: Set(secretFiles.map(FileScanner.resolvedPath)))
-    DispatchQueue.concurrentPerform(iterations: paths.count) { number in
-      guard let file = scanner.file(at: paths[number]) else { return }
-      scanned.withLock { $0[number] = file }
-    }
+    let scanned: [File?] = paths.mapInParallel { scanner.file(at: $0) }
     let staged = isRepository ? GitWorkingTree().stagedContents() : []
     files =
-      scanned.withLock { $0.sorted { $0.key < $1.key }.map(\.value) }
+      scanned.compactMap(\.self)
       + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path, isStaged: true) }
   }
 

@@ -1,4 +1,3 @@
-import Dispatch
 import FoundationEssentials
 import Glibc
 package import HelixModel
@@ -85,14 +84,9 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func kustomizeOutputs(_ folders: [String]) -> [Result<String, Diagnostic>] {
-    let outputs = Mutex<[Int: Result<String, Diagnostic>]>([:])
-    DispatchQueue.concurrentPerform(iterations: folders.count) { (index: Int) in
-      let output = Result<String, Diagnostic> { () throws(Diagnostic) -> String in
-        try kustomizeOutput(folders[index])
-      }
-      outputs.withLock { $0[index] = output }
+    folders.mapInParallel { (folder: String) in
+      Result<String, Diagnostic> { () throws(Diagnostic) -> String in try kustomizeOutput(folder) }
     }
-    return outputs.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value)
   }
 
   private func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
