@@ -55,7 +55,8 @@ def start(settings, layout, flannel_backend):
     def connect():
         with socket.socket(socket.AF_UNIX) as probe:
             probe.connect(paths.CONTAINERD_SOCKET)
-    components.retry("Waiting for containerd startup", connect, 0.1)
+    # The first attempt is too early, so the kubelet never starts in the same second as k3s (pkg/agent/cri/cri.go, WaitForService).
+    components.retry("Waiting for containerd startup", connect, 1.0)
 
 
 def write_pod_network(settings, layout):
