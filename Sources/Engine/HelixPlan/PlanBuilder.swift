@@ -71,6 +71,7 @@ struct PlanBuilder {
   private var previousTaskResources: [HostName: [ResourceAddress]] = [:]
   /// The hosts whose changes may be deferred at run time.
   private var deferrableHosts: Set<HostName?> = []
+  private var sharedPrerequisites = SharedPrerequisites()
 
   private struct Blocker {
     let cause: ResourceAddress
@@ -202,7 +203,7 @@ extension PlanBuilder {
     let address = resource.address
     if case .around(let type) = proposed.hook { hookTriggerTypes[address] = type }
     let own = Set(proposed.steps.map(\.id))
-    let waits =
+    var waits =
       (finalSteps[address] ?? [])
       + proposed.dependencies.targets(.succeededIfDetached).flatMap { detachedFinalSteps[$0] ?? [] }
     let follows = finalSteps(of: proposed.dependencies.targets(.finished))
@@ -211,6 +212,10 @@ extension PlanBuilder {
     // Let this host proceed if an earlier host in the rollout defers its change at run time, just as at plan time.
     let tolerated = (finalSteps[address] ?? []).filter {
       deferrableHosts.contains($0.address.host) && !finalSteps(of: required).contains($0)
+    }
+    // Only batchable steps are that numerous, and no rollout or hook inspects their edges.
+    if !proposed.batchableWork.isEmpty, tolerated.isEmpty {
+      waits = sharedPrerequisites.replacing(waits, addingTo: &steps)
     }
     var awaited: Set<StepID> = []
     for var step in proposed.steps {

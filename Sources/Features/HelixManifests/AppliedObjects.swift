@@ -120,7 +120,11 @@ extension AppliedObjects {
   }
 
   private var summary: String {
-    let stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    var stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    // A saved plan repeats the summary for each removal.
+    if stale.count > 10 {
+      stale = ["\(stale.count) removed, \(shortDigest(stale.joined(separator: "\n")))"]
+    }
     let names = entries.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let digest = shortDigest(names.joined(separator: "\n"))
     let volumes = losses.values.flatMap(\.volumeSummaries).sorted().uniqued()

@@ -40,17 +40,13 @@ struct ObjectPruning: Resource {
   func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let (objects, host) = try staleObjects(&facts)
     guard record.prune, let host else { return [] }
-    var later: [ApplyPhase: [ResourceAddress]] = [:]
-    var found: [any Resource] = []
     let kept = try keptObjects(among: objects, &facts).map(\.object)
-    for object in objects where !kept.contains(object) {
-      let phase = ApplyPhase(of: object)
-      // Objects are deleted in the reverse of the apply order.
-      let before = later.filter { $0.key > phase }.flatMap(\.value).sorted()
-      let removal = ObjectRemoval(
-        record: record, object: object, host: host, after: [address] + before)
-      later[phase, default: []].append(removal.address)
-      found.append(removal)
+    let phases = Dictionary(grouping: objects.filter { !kept.contains($0) }, by: ApplyPhase.init)
+    var found: [any Resource] = []
+    // Objects are deleted in the reverse of the apply order.
+    for (_, members) in phases.sorted(by: { $0.key > $1.key }) {
+      let after: [ResourceAddress] = [address] + found.map(\.address).sorted()
+      found += members.map { ObjectRemoval(record: record, object: $0, host: host, after: after) }
     }
     return found
   }

@@ -9,18 +9,23 @@ extension AppliedState {
   package func assignOrigins(_ plan: inout Plan, sources: String, except types: Set<String>) {
     let steps = plan.stepsByID
     var changedInFiles: Set<ResourceAddress> = []
+    func followsEdit(_ id: StepID) -> Bool {
+      (steps[id]?.after ?? []).contains { (earlier: StepID) in
+        earlier.isSharedPrerequisite
+          ? followsEdit(earlier) : changedInFiles.contains(earlier.address)
+      }
+    }
     for (index, change) in plan.changes.enumerated()
     where change.action != .none && !types.contains(change.address.kind) {
       let origin = self.origin(of: change, steps, plan.notes, sources: sources)
       let mayBeSecretRotation = Self.mayBeSecretRotation(change, steps)
       if origin == .files || mayBeSecretRotation { changedInFiles.insert(change.address) }
       // Do not report drift if the change depends on an edited resource, because that edit may be the cause.
-      let followsEdit = change.steps.contains { id in
-        steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
-      }
-      let isExplained =
-        mayBeSecretRotation || followsEdit || plan.notes.triggeredChanges.contains(change.address)
-      plan.changes[index].origin = origin == .host && isExplained ? nil : origin
+      let isExplained: Bool =
+        origin == .host
+        && (mayBeSecretRotation || change.steps.contains(where: followsEdit)
+          || plan.notes.triggeredChanges.contains(change.address))
+      plan.changes[index].origin = isExplained ? nil : origin
     }
   }
 

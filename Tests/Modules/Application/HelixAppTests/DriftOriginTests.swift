@@ -126,6 +126,31 @@ struct DriftOriginTests {
     #expect(plan.effectiveSteps(among: done).contains(write) == isRestarted)
   }
 
+  @Test("an edit explains the drift of a dependent, also through a shared prerequisite")
+  func sharedPrerequisite() throws {
+    let drifted = try filePlan("one", over: "edited", asDiff: true)
+    func plan(setting value: String) throws -> Plan {
+      let id = StepID(ResourceAddress(host: Self.host, kind: "map"), "write")
+      let shared = Step(
+        StepID(ResourceAddress(.cluster, kind: "prerequisites", name: "1"), "wait"), title: "wait",
+        host: nil, after: [id], instructions: [])
+      var dependent = drifted.graph.steps[0]
+      dependent.after = [shared.id]
+      let edit = Change(
+        address: id.address, action: .update, fields: [FieldChange("key", after: value)],
+        reason: "", steps: [id])
+      let write = Step(id, title: "write", on: Self.host, [.run(script: "true")])
+      return Plan(
+        changes: [edit] + drifted.changes, graph: try StepGraph([write, shared, dependent]))
+    }
+    let records = recordsAfterApplying(try plan(setting: "old"), sources: "files")
+    for (value, origins) in [("old", [.host, .host]), ("new", [Change.Origin.files, nil])] {
+      var next = try plan(setting: value)
+      appliedState(records).assignOrigins(&next, sources: "edited", except: [])
+      #expect(next.changes.map(\.origin) == origins)
+    }
+  }
+
   @Test("does not attribute a removal to the host if the files have changed")
   func removalAfterEdit() throws {
     let restart = FieldChange("process", before: "running", after: "restarted")
