@@ -27,7 +27,7 @@ struct StepBatch: Sendable {
   /// The time at which the changes were complete; nil before the first round.
   private var pollingStart: Duration?
   private var lastProgress = Duration.zero
-  /// The time until the next poll, which grows with the duration of the last one.
+  /// The time until the next poll, which grows with the wait and with the duration of the last poll.
   private var pause: Duration = .zero
 
   /// Returns nil unless a batch saves commands.
@@ -59,7 +59,9 @@ struct StepBatch: Sendable {
     }
     let start: Duration = clock.now
     record(await poll(runner.context), at: clock.now)
-    pause = min(.seconds(10), max(.seconds(2), (clock.now - start) * 2))
+    // Poll quickly at first, because a CRD or a namespace is ready within a fraction of a second.
+    let backoff: Duration = min(.seconds(2), (start - (pollingStart ?? start)) / 10)
+    pause = min(.seconds(10), max(.milliseconds(200), backoff, (clock.now - start) * 2))
     let finishing: [Int] = members.indices.filter {
       members[$0].step.instructions == members[$0].work.completion?.replaces
     }
