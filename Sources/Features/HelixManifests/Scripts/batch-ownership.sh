@@ -13,8 +13,8 @@ helix_stubs_of() {
 
 # `helix_ownerships ENTRIES` prints each entry after its object's ownership, using one kubectl call.
 #
-# An object is `unknown` if the call fails without returning it, or if it returns only another object with its
-# name: kubectl corrects the namespace if the record has the wrong scope for the kind. An object without a namespace
+# An object is `unknown` if the call fails without returning it, or if it returns only another object with its kind
+# and name: kubectl corrects the namespace if the record has the wrong scope for the kind. An object without a namespace
 # has an additional line with `global:`, followed for a CRD by the kind that it defines.
 helix_ownerships() {
   helix_path='{.apiVersion} {.kind} {.metadata.name} /{.metadata.namespace}'
@@ -24,8 +24,8 @@ helix_ownerships() {
     -o jsonpath="{range .items[*]}$helix_path{\"\\n\"}{end}" -f -) || helix_missing=unknown
   printf '%s\n' "$helix_owners" entries "$1" | awk -v missing="$helix_missing" '
     $0 == "entries" { entries = 1; next }
-    !entries { named[$3]; rows[$1, $2, $3, $4] = $0 " "; next }
+    !entries { named[$2, $3]; rows[$1, $2, $3, $4] = $0 " "; next }
     split(rows[$2, $3, $5, "/"], cell) { print cell[5], $0 }
     { row = rows[$2, $3, $5, "/" ($4 == "-" ? "" : $4)] }
-    { print (row ~ " helix-infra/Apply " ? "ours" : row ? "others" : ($5 in named) ? "unknown" : missing), $0 }'
+    { print (row ~ " helix-infra/Apply " ? "ours" : row ? "others" : (($3, $5) in named) ? "unknown" : missing), $0 }'
 }

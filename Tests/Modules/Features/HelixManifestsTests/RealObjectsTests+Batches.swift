@@ -73,6 +73,8 @@ extension RealObjectsTests {
     try api.kubectl("delete configmap map-1")
     let pruning = try planRole([manifests[0]], on: api)
     #expect(pruning.counts[.delete] == 98)
+    #expect(pruning.graph.steps.map(\.after.count).reduce(0, +) < 200)
+    #expect(pruning.changes.flatMap(\.usedFacts).allSatisfy { $0.summary.count < 200 })
     // The backups are listed only if another test has left a volume.
     #expect(try takeCalls(of: api).count { !$0.contains("velero") } == 5)
   }
@@ -87,7 +89,9 @@ extension RealObjectsTests {
     let manifests = (["kept", "adopted", "held"] + (0..<20).map { "map-\($0)" }).map {
       Self.configMap(named: $0)
     }
-    try #require(await api.execute(try planRole(manifests, on: api)).verdict == .done)
+    // This has the name of an object that is gone before the batch runs.
+    let account = Self.manifest("v1 ServiceAccount", "map-0", #""secrets":[]"#)
+    try #require(await api.execute(try planRole(manifests + [account], on: api)).verdict == .done)
     let pruning = try planRole([manifests[0]], on: api)
     try api.kubectl("delete configmap adopted map-0")
     try api.kubectl("apply --server-side --field-manager=other -f -", input: manifests[1])
