@@ -31,7 +31,9 @@ until now=$(stage); [ "$now" = "$result" ]; do
     fi
     tries=$((tries + 1))
     # The client times out after 10 s, although k3s may continue.
-    /usr/local/bin/k3s secrets-encrypt "$subcommand" ${helix_data_flag:+"$helix_data_flag"} || : ;;
+    if /usr/local/bin/k3s secrets-encrypt "$subcommand" ${helix_data_flag:+"$helix_data_flag"} &&
+      [ "$(stage)" = "$result" ]
+    then break; fi ;;
   esac
   sleep 2
 done

@@ -203,4 +203,20 @@ struct RotationShellTests {
       try host.calls.filter { !$0.contains("status") }.map { $0.split(separator: " ")[1] }
         == ["prepare", "rotate", "reencrypt"])
   }
+
+  @Test("a stage that k3s completes at once does not pause")
+  func completedStage() throws {
+    try host.program(
+      "k3s",
+      """
+      case $2 in
+      status) printf '{"stage": "%s"}\\n' "$(cat \(host.path("stage")))" ;;
+      *) echo "$2" >\(host.path("stage")) ;;
+      esac
+      """)
+    try host.program("sleep", "exit 1")
+    try host.write("start", to: "stage")
+    let result = try host.run(.run(script: SecretsKeyRotation.Command.prepare.script))
+    #expect(try result.status == 0 && host.read("stage") == "prepare\n", "\(result.all)")
+  }
 }
