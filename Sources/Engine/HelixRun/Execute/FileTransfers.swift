@@ -113,7 +113,8 @@ extension InstructionRunner {
     let output = try await runQuery(
       "dd if=\(shellQuoted(path)) ibs=\(Self.chunkSize) obs=512 skip=\(number) count=1 2>/dev/null"
         + " | base64 -w 0")
-    guard let bytes = Base64.decode(output.filter { !$0.isWhitespace }) else {
+    let letters: [UInt8] = output.utf8.filter { $0 > UInt8(ascii: " ") }
+    guard let bytes = letters.withUnsafeBytes({ Base64.decode($0) }) else {
       throw Diagnostic(
         "the download of \(path) is corrupt", reason: "the host returned invalid Base64",
         remedy: "run \(.resume)", at: .host(host, address: nil))

@@ -25,13 +25,16 @@ extension InstructionRunner {
   private func transfer(_ replica: FileReplica) async throws {
     let file = try await describeFile(foundBy: replica.script)
     try await runOnDestination(["begin", String(file.size)], of: replica)
+    var chunk: [UInt8] = try await readChunk(of: file.path, at: 0)
     for offset in stride(from: 0, to: file.size, by: Self.chunkSize) {
       // Report progress only every 16 chunks, because each status message is written to the run record.
       if offset.isMultiple(of: 16 * Self.chunkSize) {
         await report(status: "\(replica.title): \(offset * 100 / file.size)%")
       }
-      let chunk = try await readChunk(of: file.path, at: offset)
+      let next: Int = offset + Self.chunkSize
+      async let nextChunk: [UInt8] = next < file.size ? readChunk(of: file.path, at: next) : []
       try await runOnDestination(["append"], of: replica, input: .secret(SecretValue(chunk)))
+      chunk = try await nextChunk
     }
     let name = file.path.split(separator: "/").last.map(String.init) ?? file.path
     try await runOnDestination(["finish", name, file.sha256, file.time], of: replica)
