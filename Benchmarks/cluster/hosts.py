@@ -17,7 +17,6 @@ from invariants import ISSUE_PEER_CERTIFICATE
 VERSION = "v1.30.3+k3s1"
 # The lab's stand-in can be built as any k3s revision.
 UPGRADES = ("v1.30.3+k3s2", "v1.30.3+k3s3")
-KUBERNETES = f"kubernetes-{VERSION[1:].split('+')[0]}"
 # k3s keeps its binary below 80 MiB (k3s scripts/binary_size_check.sh).
 K3S_MIB = 70
 ENDPOINT = "10.77.0.11"
@@ -30,6 +29,11 @@ spec:
     metadata: { labels: { app: web } }
     spec: { containers: [{ name: web, image: "lab/web:1" }] }
 """
+
+
+def kubernetes(version: str) -> str:
+    """Return the lab's component with the Kubernetes programs of a k3s version."""
+    return f"kubernetes-{version[1:].split('+')[0]}"
 
 
 def unit(node: str) -> str:
@@ -51,9 +55,9 @@ def pad(binary: Path) -> None:
         sums.write_text(sums.read_text().replace(before, after))
 
 
-def preload_components() -> None:
+def preload_components(version: str) -> None:
     """Read the programs that all hosts share, so that the first run is not slower than later ones."""
-    names = ["etcd", "runtime-trixie", KUBERNETES]
+    names = ["etcd", "runtime-trixie", kubernetes(version)]
     directories = run([LAB / "components", *names]).splitlines()
     run(["sh", "-c", 'find "$@" -type f -exec cat {} + >/dev/null', "sh", *directories])
 
@@ -61,23 +65,24 @@ def preload_components() -> None:
 class Hosts(Lab):
     """New hosts without k3s."""
 
-    def __init__(self, directory: Path, servers: int, agents: int) -> None:
+    def __init__(self, directory: Path, servers: int, agents: int, version: str = VERSION) -> None:
         super().__init__(directory)
+        self.version = version
         self.servers = {f"master-{n}": f"10.77.0.1{n}" for n in range(1, servers + 1)}
         self.agents = {f"worker-{n}": f"10.77.0.2{n}" for n in range(1, agents + 1)}
         self.nodes = self.servers | self.agents
         # With a fixed name, the next run can remove the lab of one that was killed.
         self.options = ["--name", "bench", "--dir", str(directory)]
-        self.k3s = directory / "mirror" / VERSION / "k3s"
+        self.k3s = directory / "mirror" / version / "k3s"
 
     def __enter__(self) -> Self:
         self("down")
         with contextlib.ExitStack() as failure:
             failure.callback(self, "down")
             self("up", "--servers", str(len(self.servers)), "--agents", str(len(self.agents)))
-            run([LAB / "mirror", self.directory, VERSION])
+            run([LAB / "mirror", self.directory, self.version])
             pad(self.k3s)
-            preload_components()
+            preload_components(self.version)
             for node in self.nodes:
                 self.inside(node, "timeout 120 systemctl is-system-running --wait || :")
             run(["sync", "--file-system", self.directory])
@@ -105,6 +110,17 @@ class Hosts(Lab):
             'printf %s "$1" | k3s kubectl apply -f - && k3s kubectl rollout status daemonset/web'
         )
         self.inside("master-1", f"{script} --timeout=10m", POD_ON_EACH_NODE)
+
+    @contextlib.contextmanager
+    def without_pods(self) -> Iterator[None]:
+        """Keep CoreDNS, the only pod, from running; k3s applies its manifest at each start."""
+        quota = "k3s kubectl -n kube-system {} quota no-pods"
+        self.inside("master-1", quota.format("create") + " --hard=pods=0")
+        self.inside("master-1", "k3s kubectl -n kube-system delete pods --all")
+        yield
+        self.inside("master-1", quota.format("delete"))
+        # The ReplicaSet would retry only after its backoff.
+        self.inside("master-1", "k3s kubectl -n kube-system delete replicasets --all")
 
     @contextlib.contextmanager
     def monitor_etcd(self, directory: Path) -> Iterator[Path]:

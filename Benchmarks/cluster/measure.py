@@ -34,7 +34,7 @@ def estimate(output: str) -> float | None:
 def measure(tool: Tool, job: Job, command: list[str]) -> Measurement:
     """Run a job, and check that all nodes are then ready with the setting."""
     hosts = tool.hosts
-    if job in (Job.SETTING, Job.WATCHES, Job.PODS):
+    if job in (Job.SETTING, Job.NO_PODS, Job.WATCHES, Job.PODS):
         tool.max_pods += 1
     tool.configure()
     if job is Job.INSTALL:
@@ -64,7 +64,7 @@ def common_jobs(tool: Tool, jobs: set[Job]) -> Iterator[Measurement]:
 
 def helix_round(helix: Helix, jobs: set[Job], results: Results) -> None:
     """Measure helix-infra, and the floor of a restart."""
-    helix.rollout = {"watch": "0s"}
+    helix.settings = {"rollout": {"watch": "0s"}}
     results.measurements += common_jobs(helix, jobs)
     if Job.ROUND_TRIPS in jobs:
         for command, count in round_trips(helix):
@@ -73,7 +73,10 @@ def helix_round(helix: Helix, jobs: set[Job], results: Results) -> None:
         for _ in range(2):
             results.measurements.append(measure(helix, Job.SETTING, helix.restart))
         results.floors[Job.SETTING].append(helix.hosts.restart_floor())
-    helix.rollout = {}
+    if Job.NO_PODS in jobs:
+        with helix.hosts.without_pods():
+            results.measurements.append(measure(helix, Job.NO_PODS, helix.restart))
+    helix.settings = {}
     if Job.WATCHES in jobs:
         results.measurements.append(measure(helix, Job.WATCHES, helix.restart))
     if Job.PODS in jobs:
@@ -93,6 +96,9 @@ def ansible_round(ansible: K3sAnsible, jobs: set[Job], results: Results) -> None
     results.measurements += common_jobs(ansible, jobs)
     if jobs & {Job.SETTING, Job.WATCHES, Job.PODS}:
         results.measurements.append(measure(ansible, Job.SETTING, ansible.restart))
+    if Job.NO_PODS in jobs:
+        with ansible.hosts.without_pods():
+            results.measurements.append(measure(ansible, Job.NO_PODS, ansible.restart))
 
 
 def main() -> None:

@@ -20,6 +20,7 @@ class Job(Enum):
     NO_CHANGES = "no changes"
     DRY_RUN = "dry run"
     SETTING = "one setting, no canary watch"
+    NO_PODS = "one setting, no canary watch, no pods"
     WATCHES = "one setting, default watches"
     PODS = "one setting, default watches, a pod on each node"
     UPGRADE = "upgrade through Plans, default watches"
@@ -86,6 +87,9 @@ class Results:
         if all(self.runs(tool, Job.NO_CHANGES) for tool in tools):
             ours, theirs = (self.wall(tool, Job.NO_CHANGES) for tool in tools)
             ratios.append(("no changes: k3s-ansible / helix-infra", theirs / ours))
+        if all(self.runs(tool, Job.NO_PODS) for tool in tools):
+            ours, theirs = (self.wall(tool, Job.NO_PODS) for tool in tools)
+            ratios.append(("no pods: helix-infra / k3s-ansible", ours / theirs))
         # The first restart of a cluster has no earlier one to learn from.
         for run in self.runs(Helix.name, Job.SETTING)[1::2]:
             name = f"second restart: estimate of {run.estimate} s / time"

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster import LAB, Failure, run
-from hosts import ENDPOINT, KUBERNETES, VERSION, Hosts
+from hosts import ENDPOINT, VERSION, Hosts, kubernetes
 from measuring import BINARY
 
 TOKEN = "the-token-of-a-benchmark"
@@ -44,7 +44,7 @@ class Tool(ABC):
             "UserKnownHostsFile": f"{hosts.directory}/known_hosts",
         }
         # k3s-ansible fetches the kubeconfig only if kubectl is installed.
-        kubectl = run([LAB / "components", KUBERNETES]).strip()
+        kubectl = run([LAB / "components", kubernetes(VERSION)]).strip()
         self.environment = {"HOME": str(directory), "PATH": f"{kubectl}:{os.environ['PATH']}"}
         if delay:
             self.delay_connections(delay)
@@ -103,8 +103,8 @@ class Helix(Tool):
     apply = restart = [str(BINARY), "apply", "--auto-approve"]
     dry_run = [str(BINARY), "plan", "--detailed-exitcode"]
     upgrade = [*apply, "playbooks/upgrade.yaml"]
-    # The `rollout` section of cluster.yaml.
-    rollout: dict[str, str] = {}
+    # Further top-level keys of cluster.yaml.
+    settings: dict[str, Any] = {}
     version = VERSION
     # Further tasks of the first play.
     tasks: list[dict[str, Any]] = []
@@ -114,7 +114,7 @@ class Helix(Tool):
         k3s = {
             "version": self.version,
             "servers": "server",
-            "agents": "agent",
+            "agents": list(self.hosts.agents),
             "endpoint": ENDPOINT,
             "token": {"secret": "k3s-token"},
             "config": {"kubelet-arg": [f"max-pods={self.max_pods}"]},
@@ -123,9 +123,7 @@ class Helix(Tool):
         cluster = {"cluster": "benchmark", "k3s": k3s, "kubeconfig": "admin.kubeconfig"}
         plans = {"agents": {"concurrency": AGENT_CONCURRENCY}}
         upgrade = {"strategy": "controller", "plans": plans}
-        self.write(
-            "inventory/cluster.yaml", cluster | {"rollout": self.rollout, "upgrade": upgrade}
-        )
+        self.write("inventory/cluster.yaml", cluster | {"upgrade": upgrade} | self.settings)
         tasks = self.tasks + [
             {"ansible.posix.sysctl": {"name": name, "value": "1", "reload": True}}
             for name in SYSCTLS

@@ -1,111 +1,152 @@
-"""Measures plans and applies of Kubernetes objects in a lab that runs; see ./run."""
+"""Compares plans and applies of Kubernetes objects with kubectl; see ./run."""
 
 import argparse
+import json
 import os
-import pathlib
 import platform
 import statistics
 import subprocess
+import sys
 import tempfile
+from pathlib import Path
+from typing import Any
 
-from measuring import BINARY, timed
+import yaml
+from cluster import LAB, Failure
+from hosts import Hosts
+from tools import Helix
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-HOSTS = """all:
-  children:
-    k3s_cluster:
-      vars: { packages: [sudo] }
-      children:
-        master: { hosts: { master-1: { ansible_host: 10.77.0.11 } } }
-        worker:
+Object = dict[str, Any]
+
+LAB_DIRECTORY = Path(__file__).resolve().parents[2] / ".build/bench-lab"
+PEER = "kubectl: dry run and apply, new objects"
+# Prints the time at the start, after the apply, and when the Deployments are complete, which helix-infra waits for.
+#
+# A dry run fails for the objects in a namespace that the same file creates.
+PEER_SCRIPT = """set -e
+date +%s.%N
+k3s kubectl apply --server-side --dry-run=server -f /run/objects.json >/dev/null 2>&1 || :
+k3s kubectl apply --server-side -f /run/objects.json >/dev/null
+date +%s.%N
+while k3s kubectl get deployments -o 'jsonpath={range .items[*]}x{..reason}{"\\n"}{end}' |
+  grep -qv NewReplicaSetAvailable; do sleep 1; done
+date +%s.%N
 """
-PLAY = "- hosts: k3s_cluster\n  become: true\n  roles: [helix.infra.manifests]\n"
-
-# The lab's k3s runs this kubectl. Mounts inside the server replace it with a wrapper that counts its calls.
-COUNT_CALLS = r"""
-kubectl=/opt/lab-components/kubernetes-1.29.4/kubectl
-mkdir /var/lib/benchmark
-cd /var/lib/benchmark
-touch kubectl calls
-printf '#!/bin/sh\necho >>%s/calls\nexec %s/kubectl "$@"\n' "$PWD" "$PWD" >wrapper
-chmod +x wrapper
-mount --bind --make-private "$kubectl" kubectl
-mount --bind wrapper "$kubectl"
-"""
-TAKE_CALLS = "wc -l </var/lib/benchmark/calls; : >/var/lib/benchmark/calls"
+SETTLE = """while k3s kubectl get replicasets,namespaces --no-headers | grep -q 'replicaset\\|Terminating'
+do sleep 1; done; sleep 3"""
 
 
-def on_server(lab: pathlib.Path, script: str) -> str:
-    """Run a script as root on the lab's server, and return its output."""
-    command = [ROOT / "Tests/Lab/lab", "exec", "--name", "bench", "--dir", lab, "master-1", "--"]
-    return subprocess.check_output([*command, "sh", "-ec", script], text=True)
+def manifest(number: int) -> Object:
+    """Return a ConfigMap, ServiceAccount, Role, headless Service or Deployment without replicas."""
+    name = f"app-{number // 5}"
+    labels = {"app": name}
+    pod = {"containers": [{"name": "web", "image": "registry.invalid/web"}]}
+    deployment = {
+        "replicas": 0,
+        "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod},
+    }
+    rule = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
+    version, kind, fields = [
+        ("v1", "ConfigMap", {"data": labels}),
+        ("v1", "ServiceAccount", {"automountServiceAccountToken": False}),
+        ("rbac.authorization.k8s.io/v1", "Role", {"rules": [rule]}),
+        ("v1", "Service", {"spec": {"clusterIP": "None", "selector": labels}}),
+        ("apps/v1", "Deployment", {"spec": deployment}),
+    ][number % 5]
+    metadata = {"name": name, "namespace": "default"}
+    return {"apiVersion": version, "kind": kind, "metadata": metadata, **fields}
 
 
-def manifest(number: int) -> str:
-    """Return a ConfigMap, or a Deployment, whose rollout is asked for, too."""
-    if number % 2:
-        return (
-            f"apiVersion: apps/v1\nkind: Deployment\nmetadata: {{ name: web-{number}, namespace: default }}\n"
-            f"spec:\n  replicas: 0\n  selector: {{ matchLabels: {{ app: web-{number} }} }}\n  template:\n"
-            f"    metadata: {{ labels: {{ app: web-{number} }} }}\n"
-            "    spec: { containers: [{ name: web, image: registry.invalid/web }] }\n---\n"
-        )
-    return (
-        f"apiVersion: v1\nkind: ConfigMap\nmetadata: {{ name: map-{number}, namespace: default }}\n"
-        f"data: {{ number: '{number}' }}\n---\n"
-    )
+def as_json(objects: list[Object], revision: int) -> list[str]:
+    """Return the objects with a label, whose change starts no rollout."""
+    labels = {"labels": {"revision": str(revision)}}
+    return [json.dumps(one | {"metadata": one["metadata"] | labels}) for one in objects]
+
+
+class Cluster:
+    """One server of the lab, and the project that manages it."""
+
+    def __init__(self, hosts: Hosts, directory: Path, delay: int) -> None:
+        """Install the server, with one object that stays."""
+        self.hosts, self.helix = hosts, Helix(hosts, directory, delay)
+        self.helix.version = hosts.version
+        self.helix.settings = {"manifests": {"files": ["manifests"]}}
+        self.helix.configure()
+        self.helix.write("manifests/kept.yaml", manifest(-5))
+        self.helix.write("objects.yaml", [{"hosts": "server", "roles": ["helix.infra.manifests"]}])
+        self.helix.run([*self.helix.apply, "playbooks/site.yaml", "objects.yaml"])
+
+    def with_kubectl(self, objects: list[str]) -> tuple[float, float]:
+        """Return the seconds until kubectl has applied the objects, and until they are complete."""
+        store = [
+            "exec",
+            "master-1",
+            *self.hosts.options,
+            "--",
+            "sh",
+            "-c",
+            "cat >/run/objects.json",
+        ]
+        subprocess.run([LAB / "lab", *store], input="\n".join(objects), text=True, check=True)
+        start, applied, complete = map(float, self.hosts.inside("master-1", PEER_SCRIPT).split())
+        return applied - start, complete - start
+
+    def with_helix(self, command: list[str], objects: list[str]) -> float:
+        """Return the seconds of a command, if the manifests have these objects."""
+        file = self.helix.directory / "manifests/more.yaml"
+        if objects:
+            file.write_text("\n---\n".join(objects))
+        else:
+            file.unlink()
+        return self.helix.run([*command, "objects.yaml"]).wall
+
+    def measure(self, objects: list[Object]) -> dict[str, float]:
+        """Create, change and delete the objects with kubectl, and then with helix-infra."""
+        new, changed = as_json(objects, 1), as_json(objects, 2)
+        apply, plan = self.helix.apply, self.helix.dry_run
+        seconds = {}
+        self.hosts.inside("master-1", SETTLE)
+        seconds[PEER], seconds["The same, until they are complete"] = self.with_kubectl(new)
+        seconds["kubectl: dry run and apply, changed label"] = self.with_kubectl(changed)[0]
+        self.hosts.inside("master-1", "k3s kubectl delete --wait=false -f /run/objects.json")
+        self.hosts.inside("master-1", SETTLE)
+        seconds["`apply`, new objects"] = self.with_helix(apply, new)
+        seconds["`apply`, changed label"] = self.with_helix(apply, changed)
+        seconds["`plan`, unchanged objects"] = self.with_helix(plan, changed)
+        seconds["`apply`, removed objects"] = self.with_helix([*apply, "--allow-data-loss"], [])
+        print(", ".join(f"{one:.1f}" for one in seconds.values()), file=sys.stderr)
+        return seconds
 
 
 def main() -> None:
     """Create a cluster, measure each command, and print a table."""
     parser = argparse.ArgumentParser()
-    parser.add_argument("lab", type=pathlib.Path)
-    parser.add_argument("--objects", type=int, default=100)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--k3s", default="v1.34.3+k3s1")
+    parser.add_argument("--objects", type=int, default=300)
+    parser.add_argument("--bundle", type=Path)
+    parser.add_argument("--delay", type=int, default=0)
+    parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        example = [ROOT / "Tests/Lab/example", "--no-apps", "--set-up", BINARY, folder, options.lab]
-        subprocess.run(example, check=True, capture_output=True)
-        (folder / "inventory/hosts.yaml").write_text(HOSTS)
-        with (folder / "inventory/cluster.yaml").open("a") as cluster:
-            cluster.write("\nmanifests: { files: [manifests] }\n")
-        (folder / "manifests").mkdir()
-        (folder / "playbooks/objects.yaml").write_text(PLAY)
-        reach = [ROOT / "Tests/Lab/lab", "run", "--name", "bench", "--dir", options.lab, "--"]
-        homes = [f"XDG_CACHE_HOME={options.lab}/cache", f"XDG_CONFIG_HOME={options.lab}/config"]
-        helix = [*reach, "env", *homes, BINARY]
-        apply = [*helix, "apply", "--auto-approve"]
-        plan = [*helix, "plan"]
-        (folder / "manifests/maps.yaml").write_text(manifest(0))
-        timed(apply, folder)
-        timed([*apply, "playbooks/objects.yaml"], folder)
-        on_server(options.lab, COUNT_CALLS)
-
-        def report(title: str, command: list, rounds: int) -> None:
-            walls, calls = [], []
-            for _ in range(rounds):
-                walls.append(timed([*command, "playbooks/objects.yaml"], folder).wall)
-                calls.append(int(on_server(options.lab, TAKE_CALLS)))
-            print(f"| {title} | {statistics.median(walls):.0f} ms | {max(calls)} |")
-
-        print(
-            f"medians of {options.rounds} plans, and one apply; {platform.machine()}, {os.cpu_count()} cores\n\n"
-            "| command | wall | kubectl calls |\n|---|---|---|"
-        )
-        count = options.objects
-        report("plan, 1 unchanged object", [*plan, "--detailed-exitcode"], options.rounds)
-        (folder / "manifests/more.yaml").write_text(
-            "".join(manifest(number + 1) for number in range(count))
-        )
-        report(f"plan, {count} new objects", plan, options.rounds)
-        report(f"apply, {count} new objects", apply, 1)
-        report(
-            f"plan, {count + 1} unchanged objects", [*plan, "--detailed-exitcode"], options.rounds
-        )
-        (folder / "manifests/more.yaml").unlink()
-        report(f"plan, {count} removed objects", plan, options.rounds)
+    if options.bundle:
+        objects = list(filter(None, yaml.safe_load_all(options.bundle.read_text())))
+    else:
+        objects = [manifest(number) for number in range(options.objects)]
+    with Hosts(LAB_DIRECTORY, 1, 0, options.k3s) as hosts, tempfile.TemporaryDirectory() as name:
+        cluster = Cluster(hosts, Path(name), options.delay)
+        rounds = [cluster.measure(objects) for _ in range(options.rounds)]
+    medians = {title: statistics.median(one[title] for one in rounds) for title in rounds[0]}
+    print(
+        f"{len(objects)} objects on {options.k3s} with a delay of {options.delay} ms,"
+        f" medians of {options.rounds}; {platform.machine()}, {os.cpu_count()} cores\n"
+    )
+    print("| command | wall | ratio |\n|---|---|---|")
+    for title, seconds in medians.items():
+        print(f"| {title} | {seconds:.1f} s | {seconds / medians[PEER]:.2f} |")
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except Failure as failure:
+        sys.exit(f"error: {failure}")
