@@ -1,4 +1,5 @@
 import HelixAWS
+import HelixApp
 import HelixModel
 import HelixPlan
 import HelixVolumes
@@ -39,14 +40,27 @@ struct DeadlinePhases: Sendable {
     try await remove(deadline.removalInstructions(for: groups()), with: runner)
   }
 
-  /// Removes a reported deadline: after a drill, and after a failover has switched traffic, in case a tag appeared late.
+  /// Removes a reported deadline.
   func cleanUp(with runner: PhaseRunner) async throws {
     try await remove(cleanUpInstructions(), with: runner)
   }
 
-  /// Returns the instructions that remove a reported deadline.
+  /// Switches traffic, and then removes a deadline whose tag has appeared late, even if the switch has failed.
+  func cleanUp(with runner: PhaseRunner, after switchTraffic: () async throws -> Void) async throws
+  {
+    do {
+      try await switchTraffic()
+    } catch {
+      if Failure(classifying: error)?.status != .interrupted { try? await cleanUp(with: runner) }
+      throw error
+    }
+    try await cleanUp(with: runner)
+  }
+
+  /// Returns the instructions that remove a reported deadline; a stalled drill may still tag the other groups.
   func cleanUpInstructions() async throws -> [Instruction] {
-    try await deadline.removalInstructions(for: groups().filter(\.isTagged))
+    let groups: [DrillDeadline.Group] = try await groups()
+    return groups.contains(where: \.isTagged) ? deadline.removalInstructions(for: groups) : []
   }
 
   private func remove(_ instructions: [Instruction], with runner: PhaseRunner) async throws {

@@ -265,8 +265,9 @@ private struct ECSServices: TargetServices {
   }
 
   func switchToServices() async throws {
-    try await switchTraffic(to: name, state().addresses)
-    try await home.drillDeadline(of: target).cleanUp(with: runner)
+    try await home.drillDeadline(of: target).cleanUp(with: runner) {
+      try await switchTraffic(to: name, state().addresses)
+    }
   }
 
   /// Waits for a Ready node and cluster DNS, or relies on `checks` without access to the cluster, which ECS does not require.

@@ -7,6 +7,13 @@ import HelixSpec
 /// The phase that switches traffic to the active site.
 extension FailoverSites {
   func switchTraffic(to site: SiteName) async throws {
+    guard site != .home else { return try await checkAndSwitchTraffic(to: site) }
+    try await home.drillDeadline(of: target).cleanUp(with: runner) {
+      try await checkAndSwitchTraffic(to: site)
+    }
+  }
+
+  private func checkAndSwitchTraffic(to site: SiteName) async throws {
     try await resetDNSOfStoppedTargets(except: site)
     do {
       try await require(at: site) { $0.servingPhase }
@@ -16,7 +23,6 @@ extension FailoverSites {
       throw failure
     }
     try await listUnreadyWorkloads(at: site)
-    if site != .home { try await home.drillDeadline(of: target).cleanUp(with: runner) }
   }
 
   private func runChecksAndUpdateDNS(of site: SiteName) async throws {

@@ -165,10 +165,14 @@ struct DrillDeadlineTests: AWSShell {
     #expect(try size() == 3)
   }
 
-  @Test("a failover removes a tag that appears after it has started the tasks", .long)
-  func lateTag() throws {
+  @Test(
+    "a failover removes a tag that appears after it has started the tasks, even if its DNS update fails",
+    .long, arguments: [0, 1])
+  func lateTag(dnsStatus: Int) throws {
     try deploy("ecs")
     try killAfterStart("drill")
+    let services = "services: { page: { image: a, count: 3, port: 80 } }"
+    try declare("platform: ecs, \(services), dns: { command: 'touch switched; exit \(dnsStatus)' }")
     try usePolicyWithoutSchedules()
     try project.folder.program(
       """
@@ -187,7 +191,8 @@ struct DrillDeadlineTests: AWSShell {
     let failover = try shell(
       "PATH=$PWD/tagging:$PATH \(helixInfra) failover apply spare --auto-approve")
     try #require(
-      failover.status == 0 && (try shell("test -e tagged")).status == 0, "\(failover.all)")
+      (failover.status == 0) == (dnsStatus == 0)
+        && (try shell("test -e tagged -a -e switched")).status == 0, "\(failover.all)")
     #expect(try pass(minutes: 600) == ["denied"])
     #expect(try size() == 3)
   }
