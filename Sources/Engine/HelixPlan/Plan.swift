@@ -94,3 +94,9 @@ extension Plan {
     (deferred.count, changes.count { if case .refused = $0.status { true } else { false } })
   }
 }
+
+extension Plan {
+  package var stepsByID: [StepID: Step] {
+    Dictionary(graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+  }
+}

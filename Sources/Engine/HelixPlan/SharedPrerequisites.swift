@@ -26,6 +26,13 @@ struct SharedPrerequisites {
   }
 }
 
+extension [StepID: Step] {
+  /// Returns the steps that must succeed before a step, with each shared step replaced by those that it stands for.
+  package func prerequisites(of step: Step) -> [StepID] {
+    step.after.flatMap { $0.isSharedPrerequisite ? self[$0]?.after ?? [] : [$0] }
+  }
+}
+
 extension StepID {
   /// Whether the step only stands for the steps that it depends on.
   package var isSharedPrerequisite: Bool {

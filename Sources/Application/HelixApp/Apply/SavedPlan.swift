@@ -120,7 +120,7 @@ extension SavedPlan {
   ///
   /// The file has only the text of the advice, and another version may have worded it differently.
   func withAdvice(of current: Plan) throws -> SavedPlan {
-    let currentSteps = Dictionary(current.graph.steps.map { ($0.id, $0) }) { first, _ in first }
+    let currentSteps = current.stepsByID
     func updated(_ saved: [Instruction], _ now: [Instruction]?) -> [Instruction] {
       guard let now, now.map(\.withoutAdvice) == saved.map(\.withoutAdvice) else { return saved }
       return now
@@ -203,10 +203,14 @@ extension SavedPlan {
       return change.action != other.action || change.status != other.status
         || !Set(other.losses ?? []).isSubset(of: change.losses ?? []) || change.steps != other.steps
     }
-    let saved = Set(plan.graph.steps.map(\.id))
-    let current = Dictionary(now.graph.steps.map { ($0.id, $0) }) { first, _ in first }
+    let (saved, current) = (plan.stepsByID, now.stepsByID)
     let steps = plan.graph.steps.filter { step in
-      current[step.id].map { !step.matches($0, among: saved) } ?? true
+      // Shared steps are numbered within their plan, so only what they stand for can be compared.
+      guard !step.id.isSharedPrerequisite else { return false }
+      guard var other = current[step.id] else { return true }
+      var step: Step = step
+      (step.after, other.after) = (saved.prerequisites(of: step), current.prerequisites(of: other))
+      return !step.matches(other, among: saved)
     }
     // The timeout is not compared, because it only limits how long a step waits for quorum.
     let isQuorumDifferent: Bool =
@@ -244,13 +248,13 @@ extension Step {
   /// Returns whether a saved step does what the current one does, and waits for the same steps of the saved plan.
   ///
   /// The current plan may have further changes, and so further dependencies.
-  fileprivate func matches(_ current: Step, among saved: Set<StepID>) -> Bool {
+  fileprivate func matches(_ current: Step, among saved: [StepID: Step]) -> Bool {
     var expected: Step = current
     (expected.title, expected.after, expected.follows) = (title, after, follows)
     expected.toleratesDeferralOf = toleratesDeferralOf
     return expected == self
-      && current.after.allSatisfy { !saved.contains($0) || after.contains($0) }
-      && current.follows.allSatisfy { !saved.contains($0) || follows.contains($0) }
+      && Set(current.after).subtracting(after).allSatisfy { saved[$0] == nil }
+      && Set(current.follows).subtracting(follows).allSatisfy { saved[$0] == nil }
   }
 }
 

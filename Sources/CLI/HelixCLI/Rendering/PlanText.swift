@@ -234,7 +234,7 @@ extension PlanText {
       ids.filter { $0.address.scope != change.address.scope }.compactMap { steps[$0] }
         .filter { $0.host != nil }.map(\.title)
     }
-    let (after, ended) = (others(step.after), others(step.follows))
+    let (after, ended) = (others(steps.prerequisites(of: step)), others(step.follows))
     if !after.isEmpty { notes.append("depends on: \(abbreviatedList(after))") }
     if !ended.isEmpty { notes.append("runs after: \(abbreviatedList(ended))") }
     return indented("> \(step.title)\(place)", by: 6, .faint)

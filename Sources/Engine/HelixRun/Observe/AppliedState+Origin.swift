@@ -10,10 +10,7 @@ extension AppliedState {
     let steps = plan.stepsByID
     var changedInFiles: Set<ResourceAddress> = []
     func followsEdit(_ id: StepID) -> Bool {
-      (steps[id]?.after ?? []).contains { (earlier: StepID) in
-        earlier.isSharedPrerequisite
-          ? followsEdit(earlier) : changedInFiles.contains(earlier.address)
-      }
+      steps[id].map(steps.prerequisites)?.contains { changedInFiles.contains($0.address) } ?? false
     }
     for (index, change) in plan.changes.enumerated()
     where change.action != .none && !types.contains(change.address.kind) {

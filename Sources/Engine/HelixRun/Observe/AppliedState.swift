@@ -67,12 +67,6 @@ package struct AppliedState: Sendable {
   }
 }
 
-extension Plan {
-  var stepsByID: [StepID: Step] {
-    Dictionary(graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-  }
-}
-
 extension AppliedState {
   /// Runs the scripts in `missingRecordScripts`.
   ///

@@ -19,12 +19,11 @@ struct SharedPrerequisitesTests {
     let lists = [maps[..<30], maps[30...], maps[..<20]].map { Array($0) }
     let workloads = (0..<90).map { workload("web-\($0)", after: lists[$0 % 3]) }
     let result = try plan([[maps.map { StubResource.new($0) } + workloads]])
-    let steps = Dictionary(uniqueKeysWithValues: result.graph.steps.map { ($0.id, $0) })
+    let steps = result.stepsByID
     for (number, workload) in workloads.enumerated() {
-      let direct = try #require(steps[StepID(workload.address, "make")]).after
-      let all = direct.flatMap { $0.isSharedPrerequisite ? steps[$0]?.after ?? [] : [$0] }
-      #expect(all.map(\.address.description) == lists[number % 3])
-      #expect(direct.count == (number % 3 == 2 ? 20 : 1))
+      let step = try #require(steps[StepID(workload.address, "make")])
+      #expect(steps.prerequisites(of: step).map(\.address.description) == lists[number % 3])
+      #expect(step.after.count == (number % 3 == 2 ? 20 : 1))
     }
     #expect(steps.keys.count(where: \.isSharedPrerequisite) == 2)
   }

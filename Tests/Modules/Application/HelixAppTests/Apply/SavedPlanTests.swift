@@ -76,6 +76,25 @@ struct SavedPlanTests {
     #expect(savedPlan(edited).differingChanges(now: now) == [Self.address])
   }
 
+  @Test("a saved step is compared by what its shared prerequisite stands for")
+  func sharedPrerequisites() throws {
+    let maps = ["a", "b"].map {
+      Step(StepID(Self.address, $0), title: "", host: "master-1", instructions: [])
+    }
+    func plan(number: Int, standingFor count: Int) throws -> Plan {
+      let shared = Step(
+        StepID(ResourceAddress(.cluster, kind: "prerequisites", name: "\(number)"), "wait"),
+        title: "", host: nil, after: maps.prefix(count).map(\.id), instructions: [])
+      let last = Step(
+        StepID(Self.address, "last"), title: "", host: "master-1", after: [shared.id],
+        instructions: [])
+      return Plan(changes: [], graph: try StepGraph(maps + [shared, last]))
+    }
+    let saved = savedPlan(try plan(number: 1, standingFor: 1))
+    #expect(saved.differingChanges(now: try plan(number: 2, standingFor: 1)) == [])
+    #expect(saved.differingChanges(now: try plan(number: 2, standingFor: 2)) == [Self.address])
+  }
+
   @Test("a stale plan names the field of an object that has changed")
   func changedField() throws {
     func plan(replicas: String, digest: String) -> Plan {
