@@ -5,7 +5,7 @@
 data=/var/lib/rancher/k3s
 
 # on NODE SCRIPT
-on() { ssh -F ssh_config "$1" sudo sh -ec "${2@Q}"; }
+on() { ssh -F ssh_config "$1" sudo timeout 600 sh -ec "${2@Q}"; }
 
 # together NODES COMMAND…: runs the command with each node as its last argument, in parallel.
 together() {
@@ -37,7 +37,10 @@ restart() {
 restart_servers() { for server in $servers; do restart "$1" "$server"; done; }
 
 # restart_all SCRIPT: the script runs only on the servers.
-restart_all() { restart_servers "$1" && together "$agents" restart :; }
+restart_all() {
+  restart_servers "$1"
+  together "$agents" restart :
+}
 
 # upload VERSION NODE
 upload() {
@@ -64,6 +67,9 @@ remove_agent() {
 }
 
 # add_agent VERSION NODE
-add_agent() { upload "$1" "$2" && restart : "$2"; }
+add_agent() {
+  upload "$1" "$2"
+  restart : "$2"
+}
 
 read_journal() { on "$1" "journalctl -u $(unit "$1") -n 1000"; }

@@ -19,7 +19,14 @@ from tools import Helix
 Object = dict[str, Any]
 
 LAB_DIRECTORY = Path(__file__).resolve().parents[2] / ".build/bench-lab"
-PEER = "kubectl: dry run and apply, new objects"
+# The title of each row, and the measurements of helix-infra and of kubectl that it compares.
+ROWS = {
+    "`apply`, new objects": ("new", "kubectl new"),
+    "The same, if kubectl also waits for the Deployments": ("new", "kubectl complete"),
+    "`apply`, changed label": ("changed", "kubectl changed"),
+    "`apply`, removed objects; kubectl applies them": ("removed", "kubectl new"),
+    "`plan`, unchanged objects; kubectl applies a label": ("plan", "kubectl changed"),
+}
 # Prints the time at the start, after the apply, and when the Deployments are complete, which helix-infra waits for.
 #
 # A dry run fails for the objects in a namespace that the same file creates.
@@ -29,7 +36,7 @@ k3s kubectl apply --server-side --dry-run=server -f /run/objects.json >/dev/null
 k3s kubectl apply --server-side -f /run/objects.json >/dev/null
 date +%s.%N
 while k3s kubectl get deployments -o 'jsonpath={range .items[*]}x{..reason}{"\\n"}{end}' |
-  grep -qv NewReplicaSetAvailable; do sleep 1; done
+  grep -qv NewReplicaSetAvailable; do sleep 0.3; done
 date +%s.%N
 """
 SETTLE = """while k3s kubectl get replicasets,namespaces --no-headers | grep -q 'replicaset\\|Terminating'
@@ -107,15 +114,15 @@ class Cluster:
         apply, plan = self.helix.apply, self.helix.dry_run
         seconds = {}
         self.hosts.inside("master-1", SETTLE)
-        seconds[PEER], seconds["The same, until they are complete"] = self.with_kubectl(new)
-        seconds["kubectl: dry run and apply, changed label"] = self.with_kubectl(changed)[0]
+        seconds["kubectl new"], seconds["kubectl complete"] = self.with_kubectl(new)
+        seconds["kubectl changed"] = self.with_kubectl(changed)[0]
         self.hosts.inside("master-1", "k3s kubectl delete --wait=false -f /run/objects.json")
         self.hosts.inside("master-1", SETTLE)
-        seconds["`apply`, new objects"] = self.with_helix(apply, new)
-        seconds["`apply`, changed label"] = self.with_helix(apply, changed)
-        seconds["`plan`, unchanged objects"] = self.with_helix(plan, changed)
-        seconds["`apply`, removed objects"] = self.with_helix([*apply, "--allow-data-loss"], [])
-        print(", ".join(f"{one:.1f}" for one in seconds.values()), file=sys.stderr)
+        seconds["new"] = self.with_helix(apply, new)
+        seconds["changed"] = self.with_helix(apply, changed)
+        seconds["plan"] = self.with_helix(plan, changed)
+        seconds["removed"] = self.with_helix([*apply, "--allow-data-loss"], [])
+        print(", ".join(f"{name} {one:.1f} s" for name, one in seconds.items()), file=sys.stderr)
         return seconds
 
 
@@ -140,9 +147,10 @@ def main() -> None:
         f"{len(objects)} objects on {options.k3s} with a delay of {options.delay} ms,"
         f" medians of {options.rounds}; {platform.machine()}, {os.cpu_count()} cores\n"
     )
-    print("| command | wall | ratio |\n|---|---|---|")
-    for title, seconds in medians.items():
-        print(f"| {title} | {seconds:.1f} s | {seconds / medians[PEER]:.2f} |")
+    print("| command | helix-infra | kubectl | ratio |\n|---|---|---|---|")
+    for title, names in ROWS.items():
+        ours, theirs = (medians[name] for name in names)
+        print(f"| {title} | {ours:.1f} s | {theirs:.1f} s | {ours / theirs:.2f} |")
 
 
 if __name__ == "__main__":

@@ -108,5 +108,6 @@ try_benchmarks() {
     Benchmarks/age-speed/run --rounds 1 --mib 1 &&
     Benchmarks/ansible-plays/run --rounds 1 --tasks 1 &&
     { ! is_root || Benchmarks/ssh-speed/run --rounds 1 start; } &&
-    { ! is_root || [ -n "${LAB_K3S:-}" ] || Benchmarks/manifests/run --rounds 1 --objects 2; }
+    { ! is_root || [ -n "${LAB_K3S:-}" ] || Benchmarks/manifests/run --rounds 1 --objects 2; } &&
+    { ! is_root || [ -n "${LAB_K3S:-}" ] || Benchmarks/features/run --size small --only status; }
 }
