@@ -53,6 +53,7 @@ extension NodeRemoval {
     // Kill the containers too. They would otherwise keep running while the cluster starts their replacements.
     let script = renderScript(
       """
+      # stop k3s and its containers
       \(ScriptLibrary.killK3s)
       unit=$(helix_k3s_service \(node.role.rawValue)).service
       if systemctl cat "$unit" >/dev/null 2>&1; then systemctl disable --quiet --now "$unit"; fi

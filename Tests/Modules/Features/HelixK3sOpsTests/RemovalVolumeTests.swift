@@ -58,6 +58,13 @@ struct RemovalVolumeTests {
     #expect(plan.warnings.count { $0.summary.contains("loses its volume") } == 2)
   }
 
+  @Test("the progress of node remove shows a title instead of the script that stops k3s")
+  func stopTitle() throws {
+    let stop = try plan("remove worker-1").requireStep("worker-1/k3s-removal#stop")
+    guard case .run(let script)? = stop.instructions.last else { throw Diagnostic("no script") }
+    #expect(script.hasPrefix("# stop k3s and its containers\n"))
+  }
+
   @Test("apply lists the volume claims of a reinstalled host, or reports them as unknown")
   func reinstalledHost() throws {
     func change(_ volumes: String) throws -> Change {
