@@ -46,7 +46,10 @@ FEATURES = {
     "logs": Feature(
         "helix-infra logs k3s_cluster -n 1000", 'together "$servers $agents" read_journal'
     ),
-    "drift": Feature("helix-infra drift", f"{ANSIBLE} playbooks/prepare.yaml"),
+    # Ansible's modprobe needs /proc/modules, which the lab's kernel may lack.
+    "drift": Feature(
+        "helix-infra drift", f"{ANSIBLE} -e '{{kernel_modules: []}}' playbooks/prepare.yaml"
+    ),
     "delegated play": Feature(
         "task plan -- playbooks/site.yaml delegated.yaml",
         f"{ANSIBLE} delegated.yaml",
