@@ -144,14 +144,14 @@ struct Console: Sendable {
 /// A cache of the source lines quoted in diagnostics.
 private final class SourceLines {
   private let text: (String) -> String?
-  private var cache: [String: [Substring]] = [:]
+  private var cache: [String: QuotableLines?] = [:]
 
   init(_ text: @escaping (String) -> String?) { self.text = text }
 
-  func lines(of path: String) -> [Substring] {
+  func lines(of path: String) -> QuotableLines? {
     if let lines = cache[path] { return lines }
-    let lines = text(path)?.split(separator: "\n", omittingEmptySubsequences: false) ?? []
-    cache[path] = lines
+    let lines: QuotableLines? = text(path).map(QuotableLines.init)
+    cache.updateValue(lines, forKey: path)
     return lines
   }
 }

@@ -12,8 +12,8 @@ struct DiagnosticText {
   /// The maximum number of output lines that are all shown even if one of them was diagnosed.
   private static let maxUncutLines = 6
 
-  /// Returns the lines of a source file, or no lines if the file is unavailable.
-  var source: (String) -> [Substring] = { _ in [] }
+  /// Returns the lines of a source file, or nil if the file is unavailable.
+  var source: (String) -> QuotableLines? = { _ in nil }
 
   /// Renders diagnostics, each with a trailing newline.
   func render(_ diagnostics: [Diagnostic]) -> String {
@@ -56,12 +56,10 @@ struct DiagnosticText {
   private func sourceSnippet(at location: SourceLocation) -> [String] {
     // Never quote an encrypted file, because it may contain a plaintext secret by mistake.
     guard !EncryptedVariables.isEncryptedFile(location.file) else { return [] }
-    let lines = source(location.file)
-    guard lines.indices.contains(location.line - 1),
-      !hasLiteralCredential(lines[location.line - 1], near: location.column),
-      !mayBeSecretData(location.line - 1, in: lines)
+    guard let whole = source(location.file)?.line(location.line),
+      !hasLiteralCredential(whole, near: location.column)
     else { return [] }
-    let (line, column) = excerpt(of: lines[location.line - 1], around: location.column)
+    let (line, column) = excerpt(of: whole, around: location.column)
     let number = String(location.line)
     let gutter = String(repeating: " ", count: max(0, 4 - number.count)) + number
     let blank = String(repeating: " ", count: gutter.count)
@@ -75,25 +73,6 @@ struct DiagnosticText {
       style.paint("\(gutter) | ", .faint) + printable(line),
       style.paint("\(blank) | ", .faint) + indent.joined() + style.paint(marker, .red),
     ]
-  }
-
-  /// Returns whether a line may be in the data of a Kubernetes Secret; the file need not be valid YAML.
-  private func mayBeSecretData(_ index: Int, in lines: [Substring]) -> Bool {
-    func compact(_ line: Substring) -> String {
-      String(decoding: line.utf8.filter { !" \t\r\"'".utf8.contains($0) }, as: UTF8.self)
-    }
-    let start = lines[..<index].lastIndex { $0.hasPrefix("---") } ?? 0
-    let document = lines[start...index] + lines[(index + 1)...].prefix { !$0.hasPrefix("---") }
-    let kinds = document.filter { $0.contains("kind") }.flatMap {
-      compact($0).matches(of: #/kind:(\w+)/#).map(\.1)
-    }
-    guard
-      kinds.contains(where: resemblesSecretKind)
-        || document.contains(where: { $0.contains("stringData") })
-    else { return false }
-    return lines[start...index].contains {
-      compact($0).lowercased().replacing("metadata:", with: "").contains("data:")
-    }
   }
 
   /// Returns whether a line has a plaintext credential, as opposed to a secret's name, a template or a vault tag.

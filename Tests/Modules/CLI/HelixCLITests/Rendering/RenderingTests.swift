@@ -153,7 +153,9 @@ struct RenderingTests {
 
   @Test("a diagnostic shows its source line with a marker")
   func snippet() {
-    let renderer = DiagnosticText { _ in ["cluster: helix", "k3s:", "\tversion: \"1.29\"\r"] }
+    let renderer = DiagnosticText { _ in
+      QuotableLines("cluster: helix\nk3s:\n\tversion: \"1.29\"\r")
+    }
     let text = renderer.render(
       Diagnostic(
         "\"1.29\" is not a k3s release", reason: "nodes install one exact release",
@@ -179,16 +181,33 @@ struct RenderingTests {
       ("  token-file: /etc/token", true),
     ])
   func credentialInSource(line: String, isQuoted: Bool) {
-    let text = DiagnosticText { _ in [Substring(line)] }.render(
+    let text = DiagnosticText { _ in QuotableLines(line) }.render(
       Diagnostic("invalid", at: SourceLocation(file: "a.yaml", line: 1, column: 3, length: 1)))
     #expect(isQuoted ? text.contains(line) : text == "a.yaml:1:3: error: invalid")
+  }
+
+  @Test("hides a Secret's lines from its data to the end of its document")
+  func secretDataInSource() {
+    let lines = QuotableLines(
+      """
+      kind: ConfigMap
+      data: { a: b }
+      ---
+      metadata: { name: db }
+      data:
+        a: b
+      kind: Secret
+      ---
+      data: { a: b }
+      """)
+    #expect((0...10).filter { lines.line($0) != nil } == [1, 2, 3, 4, 8, 9])
   }
 
   @Test("truncates a long source line around the marker")
   func longLine() {
     let line =
       String(repeating: "a", count: 50_000) + "{{ x }}" + String(repeating: "é", count: 900)
-    let text = DiagnosticText { _ in [Substring(line)] }.render(
+    let text = DiagnosticText { _ in QuotableLines(line) }.render(
       Diagnostic(
         "no variable is named \"x\"",
         at: SourceLocation(file: "a.json", line: 1, column: 50_004, length: 1)))
