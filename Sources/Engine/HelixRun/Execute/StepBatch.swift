@@ -59,9 +59,9 @@ struct StepBatch: Sendable {
     }
     let start: Duration = clock.now
     record(await poll(runner.context), at: clock.now)
-    // Poll quickly at first, because a CRD or a namespace is ready within a fraction of a second.
-    let backoff: Duration = min(.seconds(2), (start - (pollingStart ?? start)) / 10)
-    pause = min(.seconds(10), max(.milliseconds(200), backoff, (clock.now - start) * 2))
+    let backoff: Duration = WaitPolicy.pause(
+      after: start - (pollingStart ?? start), upTo: .seconds(2))
+    pause = min(.seconds(10), max(backoff, (clock.now - start) * 2))
     let finishing: [Int] = members.indices.filter {
       members[$0].step.instructions == members[$0].work.completion?.replaces
     }

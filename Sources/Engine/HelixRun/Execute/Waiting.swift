@@ -170,6 +170,11 @@ struct WaitPolicy {
     self.backsOff = backsOff
   }
 
+  /// Returns a twentieth of the time waited so far, so that polling detects success at most 5% late.
+  static func pause(after waited: Duration, upTo limit: Duration) -> Duration {
+    min(limit, max(shortestPause, waited / 20))
+  }
+
   /// Records a check whose condition was not met.
   ///
   /// - Returns: Whether a diagnosis is due.
@@ -192,8 +197,7 @@ struct WaitPolicy {
   /// The delay before the next check, with exponential backoff after connection failures.
   var nextPause: Duration {
     guard connectionFailures > 0 else {
-      // Pause for a twentieth of the time paused so far, so that polling detects success at most 5% late.
-      return backsOff ? min(interval, max(Self.shortestPause, totalPause / 20)) : interval
+      return backsOff ? Self.pause(after: totalPause, upTo: interval) : interval
     }
     return min(
       max(interval, .seconds(1)) * (1 << min(connectionFailures - 1, 8)), Self.longestPause)
