@@ -120,15 +120,16 @@ extension AppliedObjects {
   }
 
   private var summary: String {
-    var stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    var removals: [String] =
+      stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+      + losses.values.flatMap(\.volumeSummaries).sorted().uniqued()
     // A saved plan repeats the summary for each removal.
-    if stale.count > 10 {
-      stale = ["\(stale.count) removed, \(shortDigest(stale.joined(separator: "\n")))"]
+    if removals.count > 10 {
+      removals = ["\(stale.count) removed, \(shortDigest(removals.joined(separator: "\n")))"]
     }
     let names = entries.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let digest = shortDigest(names.joined(separator: "\n"))
-    let volumes = losses.values.flatMap(\.volumeSummaries).sorted().uniqued()
-    return (["\(entries.count) tracked, \(digest)"] + stale + volumes).joined(separator: ", ")
+    return (["\(entries.count) tracked, \(digest)"] + removals).joined(separator: ", ")
   }
 }
 
