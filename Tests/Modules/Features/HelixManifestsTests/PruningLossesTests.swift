@@ -62,4 +62,16 @@ struct PruningLossesTests {
     }
     #expect(effects == expected)
   }
+
+  @Test("the summary for a saved plan stays short with many volumes, and changes with each")
+  func manyVolumes() throws {
+    let summaries = try [50, 51].map { count in
+      var applied = AppliedObjects(entries: [:], stale: ["shop": .ours])
+      applied.losses["shop"] = PruningLosses(
+        of: try #require(AppliedObjects.object("v1 Namespace - shop")), containing: [],
+        try ClusterVolumes(ListedVolume.answer((1...count).map { ListedVolume("shop/v\($0)") })))
+      return AppliedObjects.fact(wanted: []).summary(applied)
+    }
+    #expect(summaries[0] != summaries[1] && summaries[0].count < 100)
+  }
 }
