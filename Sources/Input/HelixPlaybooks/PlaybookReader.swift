@@ -132,7 +132,7 @@ struct PlaybookContext {
   /// If parsing fails, this method records the errors and returns nil.
   func template(_ node: YAMLNode) -> TemplatedNode? {
     problems.catchingAll { () throws(Diagnostics) in
-      try TemplatedNode(node, sources: sources.reader)
+      try TemplatedNode(node, sources: sources.indexed)
     }
   }
 }

@@ -1,7 +1,7 @@
 package import HelixModel
 
 /// The contents of a source file, indexed by line so that many locations can be found in it.
-package struct SourceText {
+package struct SourceText: Sendable {
   private let file: String
   private let scalars: [Unicode.Scalar]
   private let lineStarts: [Int]

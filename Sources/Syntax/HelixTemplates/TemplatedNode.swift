@@ -21,7 +21,7 @@ package struct TemplatedNode: Sendable {
   /// With `sources`, diagnostics point inside scalars; see `TextOrigin`.
   ///
   /// - Throws: all syntax errors in the templates.
-  package init(_ node: YAMLNode, sources: (any SourceReader)?) throws(Diagnostics) {
+  package init(_ node: YAMLNode, sources: SourceTexts?) throws(Diagnostics) {
     var problems: [Diagnostic] = []
     let template = Self.template(node, sources, &problems)
     guard problems.isEmpty else { throw Diagnostics(problems) }
@@ -34,7 +34,7 @@ package struct TemplatedNode: Sendable {
   }
 
   private static func template(
-    _ node: YAMLNode, _ sources: (any SourceReader)?, _ problems: inout [Diagnostic]
+    _ node: YAMLNode, _ sources: SourceTexts?, _ problems: inout [Diagnostic]
   ) -> TemplatedNode {
     switch node.value {
     case .text(let text) where mayBeTemplate(text):

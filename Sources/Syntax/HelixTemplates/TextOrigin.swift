@@ -6,9 +6,9 @@ package enum TextOrigin: Sendable {
   case file(String)
   /// A YAML scalar at a source location.
   ///
-  /// YAML has already decoded its escapes, so backslashes in expressions are literal, as in Ansible. With a reader,
+  /// YAML has already decoded its escapes, so backslashes in expressions are literal, as in Ansible. With sources,
   /// diagnostics point inside the scalar instead of at its start.
-  case scalar(SourceLocation, (any SourceReader)?)
+  case scalar(SourceLocation, SourceTexts?)
 
   /// The location of the template's first character.
   package var start: SourceLocation {
@@ -22,16 +22,15 @@ package enum TextOrigin: Sendable {
 extension TextOrigin {
   /// Maps a range of Unicode scalars in the template to its location in the source file.
   ///
-  /// This may reread the file, so use it only for diagnostics.
+  /// This may read the file, so use it only for diagnostics.
   package func location(of range: Range<Int>, in text: String) -> SourceLocation {
     switch self {
     case .file(let name):
       return SourceText(text, file: name)
         .location(of: Span(start: range.lowerBound, end: range.upperBound))
-    case .scalar(let start, let reader):
-      guard let raw = try? reader?.text(of: start.file) else { return start }
-      return SourceText(raw, file: start.file)
-        .location(of: range, in: Array(text.unicodeScalars), at: start)
+    case .scalar(let start, let sources):
+      return sources?.text(of: start.file)?
+        .location(of: range, in: Array(text.unicodeScalars), at: start) ?? start
     }
   }
 }

@@ -56,7 +56,7 @@ struct ConnectionTemplates {
 
   init(_ shared: SharedVariables, reader: any SourceReader) {
     self.sharedVariables = shared
-    renderer = Renderer(sources: reader)
+    renderer = Renderer(sources: SourceTexts(reader))
   }
 
   /// Returns a host's rendered variables and any rendering errors.

@@ -17,7 +17,7 @@ struct ClusterTemplates {
   init(_ inventory: Inventory, names sharedVariables: SharedVariables, reader: any SourceReader) {
     self.inventory = inventory
     self.sharedVariables = sharedVariables
-    renderer = Renderer(sources: reader)
+    renderer = Renderer(sources: SourceTexts(reader))
   }
 
   mutating func rendered(_ document: YAMLNode) -> YAMLNode {

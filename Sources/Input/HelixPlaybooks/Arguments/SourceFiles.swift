@@ -5,11 +5,14 @@ internal import HelixTemplates
 /// Reads and caches the files and parsed templates that playbooks refer to.
 final class SourceFiles {
   let reader: any SourceReader
+  let indexed: SourceTexts
   private var textCache: [ExactText: String] = [:]
-  private var sourceTexts: [ExactText: SourceText] = [:]
   private var templates: [ExactText: Template] = [:]
 
-  init(_ reader: any SourceReader) { self.reader = reader }
+  init(_ reader: any SourceReader) {
+    self.reader = reader
+    indexed = SourceTexts(reader)
+  }
 
   /// Returns a file's contents, or nil if it does not exist.
   func text(of path: String) throws(Diagnostic) -> String? {
@@ -17,14 +20,6 @@ final class SourceFiles {
     let text = try reader.text(of: path)
     textCache[ExactText(path)] = text
     return text
-  }
-
-  /// Returns a file indexed by line, or nil if it cannot be read.
-  func sourceText(of path: String) -> SourceText? {
-    if let source = sourceTexts[ExactText(path)] { return source }
-    let source = (try? text(of: path)).map { SourceText($0, file: path) }
-    sourceTexts[ExactText(path)] = source
-    return source
   }
 
   /// Reads every file that Ansible might use with a playbook, so that a saved plan can detect changes to the files.

@@ -14,7 +14,7 @@ struct PlayRenderer {
     self.context = context
     self.inventoryScope = inventoryScope
     self.selection = selection
-    renderer = Renderer(sources: context.sources.reader)
+    renderer = Renderer(sources: context.sources.indexed)
   }
 
   private var problems: ProblemCollector { context.problems }

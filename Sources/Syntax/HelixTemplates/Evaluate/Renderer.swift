@@ -23,7 +23,7 @@ package final class Renderer {
     var location: SourceLocation
   }
 
-  private let sources: (any SourceReader)?
+  private let sources: SourceTexts?
   private var parsedTemplates: [TemplateCacheKey: TemplatedNode] = [:]
   private var referenceChain: [VariableReference] = []
   /// A cache of the variables rendered for the current template, so that each is rendered once.
@@ -35,7 +35,7 @@ package final class Renderer {
   package private(set) var usedVariables: Set<String> = []
 
   /// - Parameter sources: Reads source files, so that diagnostics can point inside YAML scalars; see `TextOrigin`.
-  package init(sources: (any SourceReader)? = nil) { self.sources = sources }
+  package init(sources: SourceTexts? = nil) { self.sources = sources }
 
   /// Renders a template.
   ///

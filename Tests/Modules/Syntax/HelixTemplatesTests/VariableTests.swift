@@ -117,7 +117,7 @@ struct ScalarLocationTests {
   func errorLocation(sample: Sample) throws {
     let start = SourceLocation(
       file: "a.yaml", line: sample.start.line, column: sample.start.column)
-    let origin = TextOrigin.scalar(start, Files(texts: ["a.yaml": sample.file]))
+    let origin = TextOrigin.scalar(start, SourceTexts(Files(texts: ["a.yaml": sample.file])))
     let template = try Template(sample.decoded, origin: origin)
     let error = try #require(throws: Diagnostic.self) {
       try template.render(Variables(Mapping()))
