@@ -62,7 +62,7 @@ def start(settings):
     cluster = trust(f"https://127.0.0.1:{port}", config.token(settings))
     if cluster.warning:
         log.warning(cluster.warning)
-    api = node.Node(settings, layout, port).start(cluster)
+    api = node.Node(settings, layout, port).start(cluster, timing.AGENT_RUNTIME_POLL)
     log.info("k3s agent is up and running")
     components.notify_ready()
     api.close()  # a connection that has reached the API server cannot reach the supervisor

@@ -37,8 +37,8 @@ conf_dir = "{agent}/etc/cni/net.d"
 """
 
 
-def start(settings, layout, flannel_backend):
-    """Start containerd and wait for its socket."""
+def start(settings, layout, flannel_backend, pause):
+    """Start containerd, and try its socket every `pause` seconds."""
     text = CONFIG.format(agent=layout.agent, socket=paths.CONTAINERD_SOCKET,
                          pause=settings["pause-image"] or "rancher/mirrored-pause:3.6")
     # Without flannel, containerd waits for a plugin in its default directories, and the node is not Ready.
@@ -55,8 +55,7 @@ def start(settings, layout, flannel_backend):
     def connect():
         with socket.socket(socket.AF_UNIX) as probe:
             probe.connect(paths.CONTAINERD_SOCKET)
-    # The first attempt is too early, so the kubelet never starts in the same second as k3s (pkg/agent/cri/cri.go, WaitForService).
-    components.retry("Waiting for containerd startup", connect, 1.0)
+    components.retry("Waiting for containerd startup", connect, pause)
 
 
 def write_pod_network(settings, layout):

@@ -58,7 +58,7 @@ class Node:
         self.url = f"https://127.0.0.1:{api_port}"
         self.certificate = (self._file("client-kubelet.crt"), self._file("client-kubelet.key"))
 
-    def start(self, cluster):
+    def start(self, cluster, runtime_poll):
         """Start the kubelet and the network, and return a client with its credentials."""
         paths.write(self._file("server-ca.crt"), cluster.ca_pem)
         shared = components.retry("Waiting to retrieve agent configuration; server is not ready",
@@ -68,7 +68,7 @@ class Node:
         # k3s pkg/agent/syssetup/setup.go. Without it, a pod cannot reach a Service's endpoint on the same node.
         subprocess.run(["modprobe", "--quiet", "br_netfilter"])
         if not self.settings["container-runtime-endpoint"]:
-            containerd.start(self.settings, self.layout, shared["flannel-backend"])
+            containerd.start(self.settings, self.layout, shared["flannel-backend"], runtime_poll)
         kubelet_start = time.time()
         self._start_kubelet(shared)
         tls = httpclient.context(cluster.ca_pem, self.certificate)

@@ -27,6 +27,7 @@ from standin import (
     reset,
     snapshot,
     supervisor,
+    timing,
     vault,
 )
 from standin import settings as config
@@ -112,7 +113,7 @@ def start_node(runtime):
     settings, layout = runtime.settings, runtime.layout
     # A server runs the same agent code, which retries (k3s pkg/agent/run.go).
     cluster = agent.trust(local_url(settings), paths.read(layout.token_file("agent-token")).strip())
-    node.Node(settings, layout, controlplane.api_port(settings)).start(cluster)
+    node.Node(settings, layout, controlplane.api_port(settings)).start(cluster, timing.SERVER_RUNTIME_POLL)
 
 
 def mark_node(runtime):

@@ -6,6 +6,8 @@ etcd and Kubernetes run with the timeouts, leases and grace periods that they ha
 READY_POLL = 0.3             # between checks of a component that is starting
 RETRY = 2.0                  # after a failed request to a server; k3s: 2 to 5
 DEPLOY_RETRY = 3.0           # after a manifest could not be applied; k3s: 15
+AGENT_RUNTIME_POLL = 1.0     # between attempts to reach containerd (pkg/agent/cri/cri.go, WaitForService)
+SERVER_RUNTIME_POLL = 0.1    # k3s: 1, but while the API server starts, not afterwards (pkg/agent/run.go, startCRI)
 JOIN_RETRY = 1.0
 LOG_REPEAT = 5.0             # between identical messages of a wait
 MEMBER_PERIOD = 3.0          # the etcd leader promotes learners and reports votes; k3s: 15
