@@ -8,7 +8,7 @@ struct QuotableLines {
 
   init(_ text: String) {
     let all: [Substring] = text.split(separator: "\n", omittingEmptySubsequences: false)
-    let starts: [Int] = all.indices.filter { $0 == 0 || all[$0].hasPrefix("---") }
+    let starts: [Int] = all.indices.filter { $0 == 0 || Self.startsDocument(all[$0]) }
     lines = all
     for (start, end) in zip(starts, starts.dropFirst() + [all.count]) {
       guard let data = Self.startOfSecretData(in: all[start..<end]) else { continue }
@@ -19,6 +19,11 @@ struct QuotableLines {
   /// Returns the line with this number, starting at 1; nil if it does not exist or must not be quoted.
   func line(_ number: Int) -> Substring? {
     lines.indices.contains(number - 1) ? lines[number - 1] : nil
+  }
+
+  /// A value that has lost its indentation may also start with dashes, as a PEM block does.
+  private static func startsDocument(_ line: Substring) -> Bool {
+    line.utf8.prefix { !" \t\r".utf8.contains($0) }.elementsEqual("---".utf8)
   }
 
   private static func startOfSecretData(in document: ArraySlice<Substring>) -> Int? {

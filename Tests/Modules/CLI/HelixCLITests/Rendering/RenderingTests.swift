@@ -195,12 +195,13 @@ struct RenderingTests {
       ---
       metadata: { name: db }
       data:
-        a: b
+        a: |
+      -----BEGIN KEY-----
       kind: Secret
-      ---
+      --- # next
       data: { a: b }
       """)
-    #expect((0...10).filter { lines.line($0) != nil } == [1, 2, 3, 4, 8, 9])
+    #expect((0...11).filter { lines.line($0) != nil } == [1, 2, 3, 4, 9, 10])
   }
 
   @Test("truncates a long source line around the marker")
