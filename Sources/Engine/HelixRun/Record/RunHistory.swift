@@ -105,7 +105,7 @@ package enum RunHistory {
     )
   }
 
-  /// Parses the wanted lines, and the first one, which has the format's version.
+  /// Parses the wanted lines, the first one, which has the format's version, and the last one, which should have the result.
   private static func read(_ path: String, where isWanted: (ArraySlice<UInt8>) -> Bool)
     throws(Diagnostic) -> Contents
   {
@@ -117,7 +117,8 @@ package enum RunHistory {
     var contents: (lines: [RunRecord.Line], damage: Diagnostic?, isTruncated: Bool) = (
       [], nil, false
     )
-    for (index, row) in rows.enumerated() where index == 0 || isWanted(row) {
+    for (index, row) in rows.enumerated()
+    where index == 0 || index == rows.count - 1 || isWanted(row) {
       do {
         contents.lines.append(try decodeLine(Data(row)))
       } catch let newer as NewerVersionError {

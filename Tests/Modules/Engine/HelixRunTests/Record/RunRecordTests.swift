@@ -135,12 +135,16 @@ struct RunRecordTests {
   func excerpt() throws {
     let scratch = try ScratchFolder()
     let text = String(decoding: try contents(of: fixture("record-v1.jsonl")) ?? [], as: UTF8.self)
-    try scratch.write(text + "not an event\n", to: "run.jsonl")
+    try scratch.write(
+      text.replacing("\n", with: "\nnot an event\n", maxReplacements: 1), to: "run.jsonl")
     let whole = try RunHistory.read(scratch.file("run.jsonl"))
     let (run, damage) = try RunHistory.excerpt(of: RunHistory.find(scratch.file("run.jsonl")))
     #expect(run == RunExcerpt(started: "", events: whole.lines.map(\.event)))
     #expect(run.failures.count == 1 && run.end != nil)
     #expect(whole.damage != nil && damage == nil)
+
+    try scratch.write(text + "not a result\n", to: "run.jsonl")
+    #expect(try RunHistory.excerpt(of: RunHistory.find(scratch.file("run.jsonl"))).damage != nil)
   }
 
   @Test("rejects a run record with a newer format version")
