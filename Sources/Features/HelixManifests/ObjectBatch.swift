@@ -40,12 +40,16 @@ enum ObjectBatch {
       change: .init(script: deletionScript, input: "\(key) \(value)", replaces: [deletion]),
       checks: [.init(script: deletionCheckScript, input: value, replaces: [wait])],
       completion: .init(
-        script: untrackingScript, input: JSONText.write(.text(key)), replaces: [untracking]))
+        script: untrackingScript, input: untrackingInput(of: object), replaces: [untracking]))
+  }
+
+  static func untrackingInput(of object: ManifestObject) -> String {
+    JSONText.write(.text(AppliedObjects.key(of: object)))
   }
 
   private static let checkScript = renderScript(.checkRollouts)
   private static let deletionScript: String = renderScript(.deleteObjects)
   private static let deletionCheckScript: String = renderScript(.checkDeletions)
-  private static let untrackingScript: String = renderScript(
+  static let untrackingScript: String = renderScript(
     .untrackObjects(namespace: AppliedObjects.namespace, name: AppliedObjects.name))
 }

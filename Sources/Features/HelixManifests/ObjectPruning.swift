@@ -42,11 +42,16 @@ struct ObjectPruning: Resource {
     guard record.prune, let host else { return [] }
     let kept = try keptObjects(among: objects, &facts).map(\.object)
     let phases = Dictionary(grouping: objects.filter { !kept.contains($0) }, by: ApplyPhase.init)
+    // An object's replacement may still be rolling out, so wait for every rollout, even those marked `isDetached`.
+    let rollouts: [Dependency] = Dependency.on(
+      record.objects.map(ClusterObject.address), .succeededIfDetached)
     var found: [any Resource] = []
     // Objects are deleted in the reverse of the apply order.
     for (_, members) in phases.sorted(by: { $0.key > $1.key }) {
       let after: [ResourceAddress] = [address] + found.map(\.address).sorted()
-      found += members.map { ObjectRemoval(record: record, object: $0, host: host, after: after) }
+      found += members.map {
+        ObjectRemoval(record: record, object: $0, host: host, after: after, rollouts: rollouts)
+      }
     }
     return found
   }
@@ -119,6 +124,7 @@ struct ObjectRemoval: Resource {
   let object: ManifestObject
   let host: HostName
   let after: [ResourceAddress]
+  let rollouts: [Dependency]
 
   var address: ResourceAddress { ClusterObject.address(of: object) }
   var location: SourceLocation? { record.location }
@@ -133,9 +139,7 @@ struct ObjectRemoval: Resource {
       disruption: disruption(losses ?? PruningLosses()), dependencies: record.api.writeDependencies,
       steps: steps)
     change.losses = losses?.dataLosses ?? []
-    // The object's replacement may still be rolling out, so wait for every rollout, even those marked `isDetached`.
-    change.dependencies += Dependency.on(
-      record.objects.map(ClusterObject.address), .succeededIfDetached)
+    change.dependencies += rollouts
     // The errors about a Secret are filtered, which a shared command cannot do.
     if !object.isSecret, let step = change.steps.first {
       change.batchableWork[step.id] = ObjectBatch.removal(
@@ -149,7 +153,7 @@ struct ObjectRemoval: Resource {
     [
       step(
         "delete", "delete \(title)", on: host,
-        [.run(script: deletionScript), .wait(waitForDeletion), .run(script: untrackScript)])
+        [.run(script: deletionScript), .wait(waitForDeletion), .feed(untracking)])
     ]
   }
 
@@ -219,14 +223,9 @@ struct ObjectRemoval: Resource {
       timeout: 300, interval: 2)
   }
 
-  private var untrackScript: String {
-    let key = JSONText.write(.text(AppliedObjects.key(of: object)))
-    return renderScript(
-      """
-      # stop tracking \(title)
-      \(ScriptLibrary.kubectl)
-      helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(AppliedObjects.name) \\
-        --type=merge --field-manager=\(LiveObject.manager) -p \(shellQuoted(#"{"data":{\#(key):null}}"#))
-      """)
+  private var untracking: StdinScript {
+    StdinScript(
+      "stop tracking \(title)", script: ObjectBatch.untrackingScript,
+      input: TemplateText(ObjectBatch.untrackingInput(of: object) + "\n"))
   }
 }

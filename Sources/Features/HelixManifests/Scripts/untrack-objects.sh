@@ -1,4 +1,4 @@
-# Removes many objects from their record. Each line of stdin is a key, as a JSON string.
+# Removes objects from their record. Each line of stdin is a key, as a JSON string.
 
 # The namespace and name of the record's ConfigMap.
 namespace=${namespace?}

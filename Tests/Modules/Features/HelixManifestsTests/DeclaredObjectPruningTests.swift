@@ -43,6 +43,15 @@ struct DeclaredObjectPruningTests {
     #expect(plan.pendingChanges.contains { $0.action == .delete } == isPruned)
   }
 
+  @Test("prunes a Secret outside the batches", arguments: ["Secret", "ConfigMap"])
+  func batch(kind: String) throws {
+    let plan = try plan(
+      declared: "example.org/v1 Database shop db", recorded: "v1 \(kind) shop old",
+      isClusterScoped: false)
+    let deletion = try #require(plan.pendingChanges.first { $0.action == .delete })
+    #expect((plan.notes.batchableWork[deletion.steps[0]] == nil) == (kind == "Secret"))
+  }
+
   @Test(
     "states what Flux deletes with a pruned object, even if no claim is affected",
     arguments: [

@@ -109,6 +109,18 @@ struct PruningShellTests {
     #expect(try other.perform(scripts[0]).status == 1)
   }
 
+  @Test("a batch deletes nothing and fails if it cannot read an object")
+  func unreadableBatch() throws {
+    let kubectl = try #require(kubectl)
+    let work = ObjectBatch.removal(
+      of: try object("v1 ConfigMap a b"), deletion: .run(script: ""), wait: .run(script: ""),
+      untracking: .run(script: ""))
+    let change = try #require(work.change)
+    try kubectl.answer("get", "", failing: "Unable to connect to the server")
+    #expect(try kubectl.perform("exec <<'END'\n\(change.input)\nEND\n\(change.script)").status == 1)
+    #expect(kubectl.calls.map { $0.prefix(4) } == ["get "])
+  }
+
   @Test("removes only the deleted object's key from the tracking ConfigMap")
   func removesRecordEntry() throws {
     let kubectl = try #require(kubectl)
@@ -128,7 +140,7 @@ struct PruningShellTests {
     let record = AppliedObjectsConfigMap(
       api: ClusterAPI(cluster: cluster, operation: .apply), objects: [], prune: true, location: nil)
     let removal = ObjectRemoval(
-      record: record, object: try object(value), host: "master-1", after: [])
+      record: record, object: try object(value), host: "master-1", after: [], rollouts: [])
     return removal.scripts
   }
 }
@@ -140,6 +152,7 @@ extension ObjectRemoval {
       switch instruction {
       case .run(let script): script
       case .wait(let wait): wait.script
+      case .feed(let feed): "exec <<'END'\n\(feed.input.displayText)END\n\(feed.script)"
       default: nil
       }
     }
