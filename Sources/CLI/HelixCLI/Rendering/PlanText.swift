@@ -202,8 +202,7 @@ extension PlanText {
 
 extension PlanText {
   private func perHostText(_ plan: Plan) -> String {
-    let steps = Dictionary(
-      plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+    let steps = plan.stepsByID
     var refusals: Set<[PlanLine]> = []
     return plan.changesByScope.map { scope, changes in
       var explained: Set<[PlanLine]> = []

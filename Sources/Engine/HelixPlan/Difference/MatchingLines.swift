@@ -6,7 +6,7 @@ struct LineMatch {
   let new: Int
 }
 
-/// The largest number of moved or repeated lines that a diff resolves.
+/// The most removals and additions that a diff finds among lines that both texts have; a moved line needs two.
 ///
 /// The search is quadratic in this number, and the standard library's `difference(from:)` cannot be limited.
 private let maxSearchedEdits: Int = 2000

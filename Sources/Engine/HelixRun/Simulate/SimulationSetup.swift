@@ -69,8 +69,7 @@ extension SimulationSetup {
   package init(_ plan: Plan) {
     var additions: Set<StepID> = []
     var downHosts: Set<HostName> = []
-    let steps = Dictionary(
-      plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+    let steps = plan.stepsByID
     for change in plan.pendingChanges {
       for step in change.steps where steps[step]?.quorumCost?.changesMembers == true {
         switch change.action {
