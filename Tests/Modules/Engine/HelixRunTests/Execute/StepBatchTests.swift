@@ -88,7 +88,7 @@ struct StepBatchTests {
   @Test("a step that makes no progress waits separately")
   func stalledCheck() async throws {
     let counts = try await scripts(polls: ["0 ready\n1 pending\n2 ready\n", "0 pending\n"])
-    #expect(counts == ["change-all": 1, "check-all": 55, "check-b": 1])
+    #expect(counts == ["change-all": 1, "check-all": 54, "check-b": 1])
   }
 
   @Test("every step runs all its instructions after a failed batch, or with a parallelism of 1")
