@@ -37,8 +37,8 @@ conf_dir = "{agent}/etc/cni/net.d"
 """
 
 
-def start(settings, layout, flannel_backend, pause):
-    """Start containerd, and try its socket every `pause` seconds."""
+def start(settings, layout, flannel_backend, poll):
+    """Start containerd, and try its socket every `poll` seconds."""
     text = CONFIG.format(agent=layout.agent, socket=paths.CONTAINERD_SOCKET,
                          pause=settings["pause-image"] or "rancher/mirrored-pause:3.6")
     # Without flannel, containerd waits for a plugin in its default directories, and the node is not Ready.
@@ -55,7 +55,7 @@ def start(settings, layout, flannel_backend, pause):
     def connect():
         with socket.socket(socket.AF_UNIX) as probe:
             probe.connect(paths.CONTAINERD_SOCKET)
-    components.retry("Waiting for containerd startup", connect, pause)
+    components.retry("Waiting for containerd startup", connect, poll)
 
 
 def write_pod_network(settings, layout):
