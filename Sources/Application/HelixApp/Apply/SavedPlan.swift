@@ -204,13 +204,18 @@ extension SavedPlan {
         || !Set(other.losses ?? []).isSubset(of: change.losses ?? []) || change.steps != other.steps
     }
     let (saved, current) = (plan.stepsByID, now.stepsByID)
+    // Many steps have the same prerequisites, so each pair of lists is compared once.
+    var isCovered: [[[StepID]]: Bool] = [:]
     let steps = plan.graph.steps.filter { step in
       // Shared steps are numbered within their plan, so only what they stand for can be compared.
       guard !step.id.isSharedPrerequisite else { return false }
-      guard var other = current[step.id] else { return true }
-      var step: Step = step
-      (step.after, other.after) = (saved.prerequisites(of: step), current.prerequisites(of: other))
-      return !step.matches(other, among: saved)
+      guard let other = current[step.id], step.matches(other, among: saved) else { return true }
+      let lists: [[StepID]] = [step.after, other.after]
+      isCovered[lists] =
+        isCovered[lists]
+        ?? Set(current.prerequisites(of: other)).subtracting(saved.prerequisites(of: step))
+        .allSatisfy { saved[$0] == nil }
+      return isCovered[lists] == false
     }
     // The timeout is not compared, because it only limits how long a step waits for quorum.
     let isQuorumDifferent: Bool =
@@ -245,7 +250,7 @@ extension Instruction {
 }
 
 extension Step {
-  /// Returns whether a saved step does what the current one does, and waits for the same steps of the saved plan.
+  /// Returns whether a saved step does what the current one does, and follows the same steps of the saved plan.
   ///
   /// The current plan may have further changes, and so further dependencies.
   fileprivate func matches(_ current: Step, among saved: [StepID: Step]) -> Bool {
@@ -253,7 +258,6 @@ extension Step {
     (expected.title, expected.after, expected.follows) = (title, after, follows)
     expected.toleratesDeferralOf = toleratesDeferralOf
     return expected == self
-      && Set(current.after).subtracting(after).allSatisfy { saved[$0] == nil }
       && Set(current.follows).subtracting(follows).allSatisfy { saved[$0] == nil }
   }
 }
