@@ -109,6 +109,28 @@ struct KnownHostsTests {
     #expect(known.lookUp(for: name + "b", portless: nil).keys.map(\.place.line) == [1])
   }
 
+  @Test("reads the file once for hosts that connect at the same time")
+  func readsOnce() async throws {
+    let scratch = try ScratchFolder()
+    let text = try String(contentsOfFile: Self.path, encoding: .utf8)
+    let path = try scratch.write(String(repeating: text, count: 500), to: "known_hosts")
+    let watch = inotify_init1(Int32(IN_NONBLOCK | IN_CLOEXEC))
+    defer { close(watch) }
+    // inotify merges equal events that follow each other, so the closes separate the opens.
+    try #require(inotify_add_watch(watch, path, UInt32(IN_OPEN | IN_CLOSE_NOWRITE)) >= 0)
+    let files = KnownHostsFiles()
+    try await withThrowingTaskGroup(of: KnownHosts.self) { group in
+      for _ in 0..<20 { group.addTask { try await files.read([path]) } }
+      for try await known in group {
+        #expect(known.lookUp(for: "10.0.0.1", portless: nil).keys.count == 500)
+      }
+    }
+    var events = [inotify_event](repeating: inotify_event(), count: 40)
+    let size = MemoryLayout<inotify_event>.stride
+    #expect(read(watch, &events, size * 40) == size * 2)
+    withExtendedLifetime(scratch) {}
+  }
+
   @Test("base64 round-trips, and invalid input is refused")
   func base64() {
     for count in 0..<20 {
