@@ -176,6 +176,14 @@ def undefined(folder: pathlib.Path, times: int) -> list[str]:
     return ["validate", "play.yaml"]
 
 
+def broken_template(folder: pathlib.Path, times: int) -> list[str]:
+    """A template file of 30 lines, each with an unknown filter."""
+    hosts(folder, 1)
+    write(folder / "app.j2", "".join(f"key_{n} = {{{{ 1 | unknown_{n} }}}}\n" for n in range(30 * times)))
+    write(folder / "play.yaml", "- hosts: all\n  tasks:\n    - template: { src: app.j2, dest: /etc/app }\n")
+    return ["validate", "play.yaml"]
+
+
 SUBJECTS: dict[str, Callable[[pathlib.Path, int], list[str]]] = {
     "inventory: 30 hosts, half of the host_vars misnamed": inventory,
     "cluster.yaml: 100 registries": registries,
@@ -188,6 +196,7 @@ SUBJECTS: dict[str, Callable[[pathlib.Path, int], list[str]]] = {
     "plan: 100 shuffled lines": shuffled,
     "simulate: 20 runs of 30 steps": simulation,
     "validate: 30 undefined variables": undefined,
+    "validate: 30 errors in one template": broken_template,
 }
 INVALID_INPUT = 64
 
@@ -220,7 +229,7 @@ def main() -> None:
                 folder = pathlib.Path(name) / f"{make.__name__}-{times}"
                 folder.mkdir()
                 command = [BINARY, *make(folder, times)]
-                status = INVALID_INPUT if make is undefined else 0
+                status = INVALID_INPUT if make in (undefined, broken_template) else 0
                 took.append(least([timed(command, folder, KEYS, status) for _ in range(rounds)]))
             costs = [max(one.cpu - start.cpu, 0.1) for one in took]
             # From 10 to 100: what is usual takes so little that its time is mostly chance.

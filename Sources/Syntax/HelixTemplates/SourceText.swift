@@ -2,13 +2,15 @@ package import HelixModel
 
 /// The contents of a source file, indexed by line so that many locations can be found in it.
 package struct SourceText: Sendable {
-  private let file: String
+  package let text: String
+  package let path: String
   private let scalars: [Unicode.Scalar]
   private let lineStarts: [Int]
 
   package init(_ text: String, file: String) {
     let scalars = Array(text.unicodeScalars)
-    self.file = file
+    self.text = text
+    self.path = file
     self.scalars = scalars
     lineStarts = [0] + scalars.indices.filter { scalars[$0] == "\n" }.map { $0 + 1 }
   }
@@ -26,16 +28,27 @@ package struct SourceText: Sendable {
     guard offset <= scalars.count,
       let span = ScalarAlignment(decoded: value, raw: scalars, start: offset).span(of: wanted)
     else { return start }
-    return location(of: span, fromLine: line)
+    return location(of: span)
   }
 
-  /// Returns the location of a span of the file, which starts on `firstLine` or later.
-  func location(of span: Span, fromLine firstLine: Int = 1) -> SourceLocation {
+  /// Returns the location of a span of the file.
+  func location(of span: Span) -> SourceLocation {
     let start = min(span.start, scalars.count)
-    let line = lineStarts[firstLine...].firstIndex { $0 > start } ?? lineStarts.count
+    let line = line(containing: start)
     let marked = scalars[start..<min(max(span.end, start), scalars.count)].prefix { $0 != "\n" }
     return SourceLocation(
-      file: file, line: line, column: start - lineStarts[line - 1] + 1,
+      file: path, line: line, column: start - lineStarts[line - 1] + 1,
       length: max(1, marked.count))
+  }
+
+  private func line(containing offset: Int) -> Int {
+    var candidates: Range<Int> = lineStarts.indices
+    while candidates.count > 1 {
+      let middle: Int = candidates.lowerBound + candidates.count / 2
+      candidates =
+        lineStarts[middle] > offset
+        ? candidates.lowerBound..<middle : middle..<candidates.upperBound
+    }
+    return candidates.lowerBound + 1
   }
 }

@@ -22,6 +22,13 @@ package struct Template: Sendable {
 
   package var origin: TextOrigin { source.origin }
 
+  /// Parses a template file.
+  ///
+  /// - Throws: all syntax errors.
+  package init(file: SourceText) throws(Diagnostics) {
+    try self.init(file.text, origin: .file(file))
+  }
+
   /// Parses a template.
   ///
   /// - Throws: all syntax errors.

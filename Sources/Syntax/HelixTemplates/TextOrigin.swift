@@ -3,7 +3,7 @@ package import HelixModel
 /// The source of a template, which determines its source locations and the handling of backslashes.
 package enum TextOrigin: Sendable {
   /// A template file, whose string literals support escape sequences such as `\n`.
-  case file(String)
+  case file(SourceText)
   /// A YAML scalar at a source location.
   ///
   /// YAML has already decoded its escapes, so backslashes in expressions are literal, as in Ansible. With sources,
@@ -13,7 +13,7 @@ package enum TextOrigin: Sendable {
   /// The location of the template's first character.
   package var start: SourceLocation {
     switch self {
-    case .file(let name): SourceLocation(file: name)
+    case .file(let source): SourceLocation(file: source.path)
     case .scalar(let location, _): location
     }
   }
@@ -25,11 +25,10 @@ extension TextOrigin {
   /// This may read the file, so use it only for diagnostics.
   package func location(of range: Range<Int>, in text: String) -> SourceLocation {
     switch self {
-    case .file(let name):
-      return SourceText(text, file: name)
-        .location(of: Span(start: range.lowerBound, end: range.upperBound))
+    case .file(let source):
+      return source.location(of: Span(start: range.lowerBound, end: range.upperBound))
     case .scalar(let start, let sources):
-      return sources?.text(of: start.file)?
+      return (try? sources?.file(at: start.file))?
         .location(of: range, in: Array(text.unicodeScalars), at: start) ?? start
     }
   }

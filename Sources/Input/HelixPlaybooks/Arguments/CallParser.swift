@@ -77,7 +77,7 @@ struct CallParser {
     case .null: return []
     case .mapping(let mapping): return mapping.entries
     case .text(let text):
-      let source = context.sources.indexed.text(of: entry.value.location.file)
+      let source = try? context.sources.indexed.file(at: entry.value.location.file)
       let freeForm = FreeForm(text, in: entry.value, source: source)
       return problems.catchingAll { () throws(Diagnostics) in try freeForm.entries() }
     default:

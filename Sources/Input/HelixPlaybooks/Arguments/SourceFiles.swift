@@ -6,7 +6,6 @@ internal import HelixTemplates
 final class SourceFiles {
   let reader: any SourceReader
   let indexed: SourceTexts
-  private var textCache: [ExactText: String] = [:]
   private var templates: [ExactText: Template] = [:]
 
   init(_ reader: any SourceReader) {
@@ -15,12 +14,7 @@ final class SourceFiles {
   }
 
   /// Returns a file's contents, or nil if it does not exist.
-  func text(of path: String) throws(Diagnostic) -> String? {
-    if let text = textCache[ExactText(path)] { return text }
-    let text = try reader.text(of: path)
-    textCache[ExactText(path)] = text
-    return text
-  }
+  func text(of path: String) throws(Diagnostic) -> String? { try indexed.file(at: path)?.text }
 
   /// Reads every file that Ansible might use with a playbook, so that a saved plan can detect changes to the files.
   func trackFiles(beside folder: String) {
@@ -118,7 +112,7 @@ final class SourceFiles {
   func template(
     _ path: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostics) -> Template {
-    let file: (path: String, text: String)
+    let file: SourceText
     do { file = try findFile(path, in: "templates", beside: folder, at: place) } catch {
       // If the file is readable but not valid UTF-8, delegate the play, because Ansible can render such templates.
       let isReadable = candidatePaths(path, in: "templates", beside: folder)
@@ -129,7 +123,7 @@ final class SourceFiles {
     guard !VaultedValues.isEncrypted(file.text) else {
       throw Diagnostics(Self.vaultEncryptedError(file.path, at: place))
     }
-    let template = try Template(file.text, origin: .file(file.path))
+    let template = try Template(file: file)
     templates[ExactText(file.path)] = template
     return template
   }
@@ -137,7 +131,7 @@ final class SourceFiles {
   /// Finds a text file as Ansible does: first in `subfolder`, then in the playbook's directory.
   func findFile(
     _ path: String, in subfolder: String, beside folder: String, at place: SourceLocation
-  ) throws(Diagnostic) -> (path: String, text: String) {
+  ) throws(Diagnostic) -> SourceText {
     let candidates = candidatePaths(path, in: subfolder, beside: folder)
     for candidate in candidates {
       guard try !isFolder(candidate) else {
@@ -145,7 +139,7 @@ final class SourceFiles {
           "\"\(candidate)\" is a directory", remedy: "specify a file in it", at: place)
       }
       do throws(Diagnostic) {
-        if let text = try text(of: candidate) { return (candidate, text) }
+        if let file = try indexed.file(at: candidate) { return file }
       } catch {
         throw withDefaultLocation(error, place)
       }

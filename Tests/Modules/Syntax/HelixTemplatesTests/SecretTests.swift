@@ -32,7 +32,7 @@ struct SecretTests {
   }
 
   private func render(_ text: String) throws -> Value {
-    try Template(text, origin: .file("t.j2")).render(variables).value
+    try Template(file: SourceText(text, file: "t.j2")).render(variables).value
   }
 
   @Test(

@@ -62,7 +62,7 @@ extension Template {
 
 /// Evaluates a single expression.
 func evaluate(_ expression: String, in variables: Variables) throws -> Value {
-  let template = try Template("{{ \(expression) }}", origin: .file("expression"))
+  let template = try Template(file: SourceText("{{ \(expression) }}", file: "expression"))
   return try template.render(variables).value
 }
 

@@ -27,7 +27,7 @@ struct TemplateTests {
 
   @Test("template files render as expected", arguments: try cases(in: "texts", ending: ".j2"))
   func text(name: String) throws {
-    let template = try Template(try read("texts/\(name).j2"), origin: .file("\(name).j2"))
+    let template = try Template(file: SourceText(try read("texts/\(name).j2"), file: "\(name).j2"))
     let result = try template.render(fixtureVariables()).value
     try expectRecorded(
       PythonText.string(of: result), at: fixtures.appending(path: "texts/\(name).expected.txt"))
@@ -38,7 +38,7 @@ struct TemplateTests {
     arguments: ["endif", "endfor", "else", "elif"])
   func unmatchedTag(name: String) throws {
     let error = #expect(throws: Diagnostics.self) {
-      try Template("a{% \(name) %}b", origin: .file("a.j2"))
+      try Template(file: SourceText("a{% \(name) %}b", file: "a.j2"))
     }
     #expect(error?.all.map(\.summary) == ["\"{% \(name) %}\" has no opening statement"])
     #expect(error?.all.first?.location?.column == 2)
@@ -120,6 +120,6 @@ struct TruncatedTemplateTests {
 
   /// Renders a template and ignores the result, since the test checks only for crashes.
   private func renderIgnoringErrors(_ text: String, _ variables: Variables) {
-    _ = try? Template(text, origin: .file("cut.j2")).render(variables)
+    _ = try? Template(file: SourceText(text, file: "cut.j2")).render(variables)
   }
 }

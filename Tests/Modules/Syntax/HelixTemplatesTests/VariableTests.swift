@@ -18,7 +18,7 @@ struct VariableTests {
   }
 
   private func render(_ text: String, _ pairs: [(String, Value)]) throws -> Value {
-    try Template(text, origin: .file("t.j2")).render(variables(pairs)).value
+    try Template(file: SourceText(text, file: "t.j2")).render(variables(pairs)).value
   }
 
   @Test("a variable can reference other variables")
@@ -79,7 +79,7 @@ struct VariableTests {
     ])
   func oversizedExpression(expression: String) throws {
     #expect(throws: Diagnostics.self) {
-      try Template("{{ \(expression) }}", origin: .file("t.j2"))
+      try Template(file: SourceText("{{ \(expression) }}", file: "t.j2"))
     }
   }
 }
