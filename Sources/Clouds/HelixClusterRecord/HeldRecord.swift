@@ -39,8 +39,7 @@ package actor HeldRecord {
 
   /// The time to wait after taking over the lock.
   ///
-  /// The previous holder may be an older helix-infra version, which can start steps up to 10 s after reading the
-  /// record.
+  /// The previous holder may be helix-infra 0.1, which can start steps up to 10 s after reading the record.
   private static let takeoverDelay: Duration = .seconds(20)
 
   /// Locks the version of the record that the operator has reviewed.

@@ -5,7 +5,7 @@ import HelixSpec
 /// Restricts the public endpoint of an EKS target to the networks in `allow`.
 ///
 /// This is not a property of the stack, because a failover updates the stack. CloudFormation also rejects a template
-/// that drops the property, as that of an older helix-infra would (Template Reference, "AWS::EKS::Cluster
+/// that drops the property, as that of helix-infra 0.3 would (Template Reference, "AWS::EKS::Cluster
 /// ResourcesVpcConfig").
 package struct EKSAPIAccess: Resource {
   package static let unreachableRemedy: Remedy =
