@@ -2,7 +2,7 @@ import HelixModel
 
 /// The identity of the running program, for run records and support bundles.
 package enum Build {
-  package static let version = "0.3.0"
+  package static let version = "0.4.0"
 
   /// The Git commit of the sources, or nil if they were not in a checkout.
   ///
