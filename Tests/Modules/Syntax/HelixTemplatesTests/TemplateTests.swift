@@ -51,8 +51,8 @@ struct TemplateTests {
     let variables = try fixtureVariables()
     var problems: [Diagnostic] = []
     do {
-      let file = TextOrigin.file("\(name).j2")
-      _ = try Template(try read("broken/\(name).j2"), origin: file).render(variables)
+      let file = SourceText(try read("broken/\(name).j2"), file: "\(name).j2")
+      _ = try Template(file: file).render(variables)
     } catch let error as Diagnostics {
       problems = error.all
     } catch let error as Diagnostic {
