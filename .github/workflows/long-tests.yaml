@@ -33,6 +33,7 @@ jobs:
           - recovery
           - safe-defaults
           - current-k3s
+          - manual
           - released
           - released-0.2
           - released-0.3

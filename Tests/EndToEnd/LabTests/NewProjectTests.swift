@@ -15,57 +15,16 @@ extension EndToEndTests {
 
       """
 
-    private let lab: Lab
-    private let scratch: ScratchFolder
+    private let project: NewProject
+    private var lab: Lab { project.lab }
+    private var scratch: ScratchFolder { project.scratch }
+    private var sshOptions: [String] { project.sshOptions }
 
-    init() throws {
-      lab = try Lab.acquire()
-      scratch = try ScratchFolder()
-      try scratch.folder("project")
-      try scratch.folder("home")
-    }
-
-    /// Options that select the lab's SSH key and an empty known_hosts file.
-    ///
-    /// Setting `HOME` is not enough, because SSH does not use `HOME` to locate `~/.ssh`.
-    private var sshOptions: [String] {
-      let variables = [
-        "ansible_ssh_private_key_file=\(lab.folder.path)/id_ed25519",
-        "ansible_ssh_common_args=-oUserKnownHostsFile=\(scratch.file("known_hosts"))",
-      ]
-      return variables.flatMap { ["-e", $0] }
-    }
-
-    private func execute(_ command: [String]) throws -> ProcessResult {
-      let environment = [
-        "-u", "KUBECONFIG", "-u", "XDG_CONFIG_HOME", "HOME=\(scratch.file("home"))",
-        "XDG_CACHE_HOME=\(lab.folder.path)/cache",
-      ]
-      return try run(
-        Lab.script, lab.runArguments("/usr/bin/env", environment + command),
-        in: URL(filePath: scratch.file("project")))
-    }
-
-    @discardableResult
-    private func runChecked(_ command: [String]) throws -> String {
-      let result = try execute(command)
-      try #require(result.status == 0, "\(result.all)")
-      return result.output
-    }
+    init() throws { project = try NewProject() }
 
     private func expectNodes(_ options: String...) throws {
-      let nodes = try runChecked(["kubectl"] + options + ["get", "nodes", "-o", "name"])
+      let nodes = try project.runChecked(["kubectl"] + options + ["get", "nodes", "-o", "name"])
       #expect(nodes == "node/agent-1\nnode/server-1\nnode/server-2\nnode/server-3\n")
-    }
-
-    /// Configures the lab's mirror and a mirrored k3s version, because the lab has no internet access.
-    private func useMirror(in directory: String = "inventory") throws {
-      let path = "project/\(directory)/cluster.yaml"
-      let mirror = #"  artifacts: { mirror: "http://10.77.0.1:8000" }"#
-      let lines = scratch.text(of: path).components(separatedBy: "\n").map { line in
-        line.hasPrefix("  version:") ? "  version: \(Lab.release)\n\(mirror)" : line
-      }
-      try scratch.write(lines.joined(separator: "\n"), to: path)
     }
 
     @Test(
@@ -73,22 +32,22 @@ extension EndToEndTests {
       .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
     func fromEmptyDirectory() throws {
       try lab.install(["master-1", "master-2", "master-3", "worker-1"])
-      try runChecked(
+      try project.runChecked(
         [helixInfra, "init", "home", "--server", "10.77.0.11", "10.77.0.12", "10.77.0.13"]
           + ["--agent", "10.77.0.21", "--user", "ops"])
-      try useMirror()
-      let applied = try execute(
+      try project.useMirror()
+      let applied = try project.execute(
         [helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + sshOptions)
       let command = try #require(
         applied.errors.firstMatch(of: /To use the cluster, run (.*)\n$/), "\(applied.all)")
       #expect(applied.status == 0, "\(applied.all)")
-      #expect(try runChecked(["sh", "-c", String(command.1)]).contains("server-3 "))
+      #expect(try project.runChecked(["sh", "-c", String(command.1)]).contains("server-3 "))
       try expectNodes()
-      try runChecked([helixInfra, "plan", "--detailed-exitcode"] + sshOptions)
+      try project.runChecked([helixInfra, "plan", "--detailed-exitcode"] + sshOptions)
       try expectNoSecretIsStaged()
       try expectEmptyPlanForSecondOperator()
 
-      let printed = try runChecked([helixInfra, "kubeconfig"] + sshOptions)
+      let printed = try project.runChecked([helixInfra, "kubeconfig"] + sshOptions)
       #expect(printed == scratch.text(of: "home/.kube/config"))
       try expectMergeWithoutFirstServer()
     }
@@ -101,24 +60,26 @@ extension EndToEndTests {
       try lab.applyProfile("raspberry-pi", to: "master-1")
       let file = "/boot/firmware/cmdline.txt"
       let original = try lab.shell("master-1", "cat \(file)").output
-      try runChecked([helixInfra, "init", "home", "--server", "10.77.0.11", "--user", "ops"])
-      try useMirror()
+      try project.runChecked([
+        helixInfra, "init", "home", "--server", "10.77.0.11", "--user", "ops",
+      ])
+      try project.useMirror()
       for name in ["ansible", "ansible-inventory", "ansible-playbook", "python3"] {
         try scratch.program("#!/bin/sh\nexit 127\n", "bin/\(name)")
       }
-      let applied = try runChecked(
+      let applied = try project.runChecked(
         [
           "PATH=\(scratch.file("bin")):/usr/bin:/bin", helixInfra, "apply", "--auto-approve",
           "--accept-new-host-keys",
         ]
           + sshOptions)
       #expect(applied.contains("reboots server-1"), "\(applied)")
-      #expect(try runChecked(["kubectl", "get", "nodes"]).contains(" Ready "))
+      #expect(try project.runChecked(["kubectl", "get", "nodes"]).contains(" Ready "))
       #expect(
         try lab.shell("master-1", "cat \(file)").output
           == original.replacing("rootwait", with: "rootwait cgroup_memory=1 cgroup_enable=memory"))
       #expect(try lab.shell("master-1", "cat \(file).before-helix-infra").output == original)
-      try runChecked([helixInfra, "plan", "--detailed-exitcode"] + sshOptions)
+      try project.runChecked([helixInfra, "plan", "--detailed-exitcode"] + sshOptions)
     }
 
     @Test(
@@ -126,18 +87,20 @@ extension EndToEndTests {
       .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
     func serverThatNeverServed() throws {
       try lab.install(["master-1"])
-      try runChecked([helixInfra, "init", "home", "--server", "10.77.0.11", "--user", "ops"])
-      try useMirror()
+      try project.runChecked([
+        helixInfra, "init", "home", "--server", "10.77.0.11", "--user", "ops",
+      ])
+      try project.useMirror()
       let path = "project/inventory/cluster.yaml"
       let original = scratch.text(of: path)
       func apply(_ setting: String) throws -> ProcessResult {
         try scratch.write(
           original.replacing("  server-config:", with: "  server-config:\n    \(setting)"), to: path
         )
-        return try execute(
+        return try project.execute(
           [helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + sshOptions)
       }
-      // The plan would refuse the same range in service-cidr, as earlier versions did not.
+      // The plan refuses the same range in service-cidr, but does not check this argument.
       let failed = try apply("kube-apiserver-arg: [service-cluster-ip-range=10.96.0.0/11]")
       try #require(failed.status == 3, "\(failed.all)")
       let corrected = "service-cidr: 10.96.0.0/12"
@@ -147,10 +110,10 @@ extension EndToEndTests {
       #expect(refused.status == 4 && !refused.all.contains("running cluster"), "\(refused.all)")
       let options = sshOptions.map { "'\($0)'" }.joined(separator: " ")
       let target = command.1.replacing(/-e \S+|--extra-vars \S+/, with: "")
-      try runChecked(["sh", "-c", "\(helixInfra) \(target) \(options) -- \(command.2)"])
+      try project.runChecked(["sh", "-c", "\(helixInfra) \(target) \(options) -- \(command.2)"])
       let applied = try apply(corrected)
       try #require(applied.status == 0, "\(applied.all)")
-      #expect(try runChecked(["kubectl", "get", "services"]).contains(" 10.96.0.1 "))
+      #expect(try project.runChecked(["kubectl", "get", "services"]).contains(" 10.96.0.1 "))
       #expect(try lab.shell("master-1", "ls /var/lib/rancher/k3s/server.unused-*/db").status == 0)
     }
 
@@ -163,18 +126,18 @@ extension EndToEndTests {
       try lab.install(machines)
       for (name, address) in clusters {
         let selection = ["-i", "clusters/\(name)"]
-        try runChecked(
+        try project.runChecked(
           [helixInfra, "init", name, "--server", address, "--user", "ops"] + selection)
-        try useMirror(in: "clusters/\(name)")
-        try runChecked(
+        try project.useMirror(in: "clusters/\(name)")
+        try project.runChecked(
           [helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + selection + sshOptions
         )
       }
-      let history = try runChecked([helixInfra, "history"])
+      let history = try project.runChecked([helixInfra, "history"])
       for (name, address) in clusters {
-        try runChecked(
+        try project.runChecked(
           [helixInfra, "plan", "--detailed-exitcode", "-i", "clusters/\(name)"] + sshOptions)
-        let nodes = try runChecked([
+        let nodes = try project.runChecked([
           "kubectl", "--context", name, "get", "nodes", "-o", "wide", "--no-headers",
         ])
         #expect(
@@ -186,7 +149,7 @@ extension EndToEndTests {
           .suffix(52)
       }
       #expect(tokens[0] != tokens[1])
-      let unselected = try execute([helixInfra, "plan"])
+      let unselected = try project.execute([helixInfra, "plan"])
       #expect(
         unselected.status == 64 && unselected.errors.contains("select a cluster"),
         "\(unselected.all)")
@@ -196,11 +159,8 @@ extension EndToEndTests {
 
     /// Fails, repeats and rolls back an upgrade of staging with the printed commands; production is the default.
     private func expectAdviceForFailedUpgradeOfStaging() throws {
-      try runChecked(["ln", "-s", "clusters/production", "inventory"])
-      let variables = sshOptions.filter { $0 != "-e" }.map {
-        $0.replacing("=", with: ": ", maxReplacements: 1)
-      }
-      try scratch.write(variables.joined(separator: "\n"), to: "project/ssh.yaml")
+      try project.runChecked(["ln", "-s", "clusters/production", "inventory"])
+      try project.writeSSHVariables(to: "ssh.yaml")
       try lab.addToMirror(Lab.patchRelease)
       let path = "project/clusters/staging/cluster.yaml"
       let upgraded = scratch.text(of: path).replacing(Lab.release, with: Lab.patchRelease)
@@ -212,7 +172,7 @@ extension EndToEndTests {
         "k3s --version; systemctl show k3s -p InvocationID; cat /var/lib/helix-infra/history"
       let production = try lab.shell("master-1", state).output
 
-      let failed = try execute([
+      let failed = try project.execute([
         helixInfra, "apply", "--auto-approve", "-i", "clusters/staging", "-e", "@ssh.yaml",
       ])
       try #require(failed.status == 3, "\(failed.all)")
@@ -221,7 +181,9 @@ extension EndToEndTests {
       {
         let pattern = try Regex<Substring>("helix-infra \(subcommand) [^;\n]*")
         let command = try #require(result.all.matches(of: pattern).last, "\(result.all)").output
-        return try runChecked(["sh", "-c", "PATH=${0%/*}:$PATH; \(command) \(option)", helixInfra])
+        return try project.runChecked([
+          "sh", "-c", "PATH=${0%/*}:$PATH; \(command) \(option)", helixInfra,
+        ])
       }
       #expect(try paste("logs", from: failed, adding: "--lines 1000").contains("max-pods"))
       try scratch.write(upgraded, to: path)
@@ -231,7 +193,9 @@ extension EndToEndTests {
       #expect(try lab.shell("master-2", "k3s --version").output.contains(Lab.patchRelease))
 
       try scratch.write(upgraded.replacing(Lab.patchRelease, with: Lab.release), to: path)
-      let refused = try execute([helixInfra, "plan", "-i", "clusters/staging", "-e", "@ssh.yaml"])
+      let refused = try project.execute([
+        helixInfra, "plan", "-i", "clusters/staging", "-e", "@ssh.yaml",
+      ])
       #expect(
         try paste("upgrade rollback", from: refused, adding: "--auto-approve")
           .contains("Roll back cluster staging"))
@@ -247,7 +211,7 @@ extension EndToEndTests {
       try scratch.write(
         "- { hosts: all, tasks: [{ copy: { content: a, dest: /tmp/staging } }] }\n",
         to: "project/host.yaml")
-      let refused = try execute(
+      let refused = try project.execute(
         [helixInfra, "apply", "host.yaml", "--auto-approve", "-i", "clusters/staging"] + sshOptions)
       #expect(
         refused.status == 4 && refused.errors.contains(#"server of cluster "production""#),
@@ -258,7 +222,9 @@ extension EndToEndTests {
       let token = try lab.shell("master-1", "cat /etc/rancher/k3s/token").output
         .trimmingCharacters(in: .newlines).suffix(52)
       try #require(token.count == 52)
-      let staged = try runChecked(["sh", "-c", "git init -q && git add -A && git diff --cached"])
+      let staged = try project.runChecked([
+        "sh", "-c", "git init -q && git add -A && git diff --cached",
+      ])
       #expect(staged.contains("secrets/cluster.sops.yaml"))
       for secret in [String(token), "AGE-SECRET-KEY-", "client-key-data", "b/.helix-infra/"] {
         #expect(!staged.contains(secret))
@@ -279,7 +245,7 @@ extension EndToEndTests {
         second helix-infra kubeconfig --merge "$@"
         second helix-infra plan --detailed-exitcode "$@"
         """#
-      try runChecked(["sh", "-exc", script, helixInfra] + sshOptions)
+      try project.runChecked(["sh", "-exc", script, helixInfra] + sshOptions)
     }
 
     private func expectMergeWithoutFirstServer() throws {
@@ -291,9 +257,9 @@ extension EndToEndTests {
       }
       try #require(hasLeader)
       try scratch.write(Self.otherClusterKubeconfig, to: "home/.kube/config")
-      #expect(try runChecked([helixInfra, "kubeconfig", "--merge"] + sshOptions) == "")
+      #expect(try project.runChecked([helixInfra, "kubeconfig", "--merge"] + sshOptions) == "")
       try expectNodes("--context", "home")
-      #expect(try runChecked(["kubectl", "config", "current-context"]) == "other\n")
+      #expect(try project.runChecked(["kubectl", "config", "current-context"]) == "other\n")
       #expect(scratch.text(of: "home/.kube/config").contains("the-only-copy"))
       #expect(try scratch.mode(of: "home/.kube/config") == 0o600)
     }

@@ -29,7 +29,6 @@ extension EndToEndTests {
       #expect(
         removed.all.contains("claim default/photos: its data on worker-2 is deleted"),
         "\(removed.all)")
-      try expectInManual(removed.all, as: "node-remove")
       let nodes = try workingCopy.nodes()
       #expect(nodes.count == 3 && !nodes.contains { $0.hasPrefix("master-1 ") }, "\(nodes)")
       let remaining = try lab.shell(

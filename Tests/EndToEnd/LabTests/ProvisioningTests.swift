@@ -160,7 +160,6 @@ extension EndToEndTests {
       #expect(
         onHost.output.contains("worker-1/file:/etc/motd  file differs  (changed on the host)"),
         "\(onHost.all)")
-      try expectInManual(onHost.output, as: "drift")
       try workingCopy.apply()
       try workingCopy.editClusterFile { text in
         text = text.replacing(

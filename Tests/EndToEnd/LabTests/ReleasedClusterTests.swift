@@ -8,7 +8,7 @@ private let releasedBinary = ProcessInfo.processInfo.environment["HELIX_RELEASED
 private let version2Binary = ProcessInfo.processInfo.environment["HELIX_RELEASED_0_2_BINARY"]
 
 /// The path of helix-infra 0.3 at commit a90082fd.
-private let version3Binary = ProcessInfo.processInfo.environment["HELIX_RELEASED_0_3_BINARY"]
+let version3Binary = ProcessInfo.processInfo.environment["HELIX_RELEASED_0_3_BINARY"]
 
 extension EndToEndTests {
   @Suite(

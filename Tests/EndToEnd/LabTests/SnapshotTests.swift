@@ -33,7 +33,6 @@ extension EndToEndTests {
       let name = try saveAndCopySnapshot()
       try createConfigMap("after")
       #expect(try tokenStatusByLocation(name) == ["master": "matches", "s3:": "matches"])
-      try expectInManual(workingCopy.helix.require("etcd", "list").output, as: "etcd-list")
 
       try expectForeignSnapshotRefused()
       let containers = try RunningContainer.all(in: workingCopy)
@@ -173,7 +172,6 @@ extension EndToEndTests {
       _ = killed.finish()
       let restored = try workingCopy.helix("etcd", "restore", "--auto-approve", snapshot)
       try #require(restored.status == 0, "\(restored.all)")
-      try expectInManual(restored.all, as: "etcd-restore")
       try workingCopy.expectAllNodesReady()
     }
 

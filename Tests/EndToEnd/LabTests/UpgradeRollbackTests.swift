@@ -55,7 +55,7 @@ extension EndToEndTests {
       try workingCopy.kubectl("create configmap late")
       try workingCopy.setRelease(Lab.release)
       let unapproved = try workingCopy.helix("upgrade", "rollback")
-      try expectInManual(unapproved.output, as: "upgrade-rollback")
+      #expect(unapproved.output.contains("DATA LOSS: this plan deletes"), "\(unapproved.all)")
       try workingCopy.expectAllNodesRun(Lab.nextMinorRelease)
 
       try applications.expectWorkloadsSurvive {

@@ -42,7 +42,6 @@ extension EndToEndTests {
       let app = try WebApp(workingCopy)
       try applications.expectWorkloadsSurvive {
         try upgrade {
-          try expectInManual(workingCopy.helix.require("plan").output, as: "upgrade-plan")
           try workingCopy.apply()
         }
       }

@@ -15,7 +15,8 @@ package struct ManualOutput: CustomTestStringConvertible, Sendable {
   package static let all: [ManualOutput] = {
     let docs = repository.appending(path: "docs").path
     let names = (try? FileManager.default.subpathsOfDirectory(atPath: docs)) ?? []
-    return names.filter { $0.hasSuffix(".md") }.sorted().flatMap { blocks(in: "docs/\($0)") }
+    let pages = ["README.md"] + names.filter { $0.hasSuffix(".md") }.sorted().map { "docs/\($0)" }
+    return pages.flatMap(blocks(in:))
   }()
 
   private static func blocks(in page: String) -> [ManualOutput] {
@@ -46,23 +47,34 @@ package struct ManualOutput: CustomTestStringConvertible, Sendable {
   }
 }
 
-/// Expects that the manual's block with this name is an excerpt of `output`.
+/// The script that follows the sections of a guide in a project.
+package let followGuide = repository.appending(path: "Tests/Support/follow-guide").path
+
+/// Expects that each of the manual's blocks with this name is an excerpt of `output`.
 ///
 /// With `HELIX_RECORD=1`, a block that differs is replaced by the whole output, which the author then shortens.
 package func expectInManual(
   _ output: String, as name: String, sourceLocation: SourceLocation = #_sourceLocation
 ) throws {
-  let block = try #require(
-    ManualOutput.all.first { $0.source == name }, "the manual has no output \(name)",
+  let blocks = ManualOutput.all.filter { $0.source == name }
+  #expect(
+    !blocks.isEmpty, "the manual has no block \(name) for:\n\(output)",
     sourceLocation: sourceLocation)
-  let missing = block.linesMissing(from: output)
-  #expect(missing == [], "\(block.page) differs from:\n\(output)", sourceLocation: sourceLocation)
-  guard isRecording, !missing.isEmpty else { return }
-  let file = repository.appending(path: block.page)
-  let page = try String(contentsOf: file, encoding: .utf8)
-  // A block in a list ends with the indentation of its closing fence.
-  let indent = block.text.components(separatedBy: "\n").last ?? ""
-  let lines = output.trimmingCharacters(in: .newlines).components(separatedBy: "\n")
-  let recorded = lines.map { $0.isEmpty ? "\n" : "\(indent)\($0)\n" }.joined() + indent
-  try Data(page.replacingOccurrences(of: block.text, with: recorded).utf8).write(to: file)
+  for block in blocks {
+    let missing = block.linesMissing(from: output)
+    #expect(missing == [], "\(block.page) differs from:\n\(output)", sourceLocation: sourceLocation)
+    if isRecording, !missing.isEmpty { try block.replace(with: output) }
+  }
+}
+
+extension ManualOutput {
+  fileprivate func replace(with output: String) throws {
+    let file = repository.appending(path: page)
+    let contents = try String(contentsOf: file, encoding: .utf8)
+    // A block in a list ends with the indentation of its closing fence.
+    let indent = text.components(separatedBy: "\n").last ?? ""
+    let lines = output.trimmingCharacters(in: .newlines).components(separatedBy: "\n")
+    let recorded = lines.map { $0.isEmpty ? "\n" : "\(indent)\($0)\n" }.joined() + indent
+    try Data(contents.replacingOccurrences(of: text, with: recorded).utf8).write(to: file)
+  }
 }

@@ -50,9 +50,6 @@ struct ReleasedAnswersTests {
     func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }
   }
 
-  private static let releasedKillScriptDigest =
-    "0ce24a446a51142ca3747bd31fae0cb50c7b7d481e658f8de0b2099da7445d96"
-
   private func cluster(lowThreshold: Int) -> String {
     """
     cluster: helix
@@ -88,38 +85,6 @@ struct ReleasedAnswersTests {
     AppliedState(observation).assignOrigins(&plan, sources: "edited", except: [])
     let changes = plan.changes.filter { $0.address.kind == K3sConfig.kind }
     #expect(changes.map(\.origin) == [expected, expected, expected, expected])
-  }
-
-  @Test("the README's example produces the plan that the README shows")
-  func readme() throws {
-    let file = repository.appending(path: "README.md")
-    var parts = try String(contentsOf: file, encoding: .utf8).components(separatedBy: "```")
-    let index = try #require(parts.firstIndex { $0.hasPrefix("yaml\n") })
-    let cluster = String(parts[index].dropFirst("yaml\n".count))
-    let setting = "etcd-snapshot-retention: 10"
-    try #require(parts[index + 1].contains("`\(setting)` to `server-config`"))
-    parts[index + 2] = "text\n" + (try planText(adding: setting, to: cluster))
-    try expectRecorded(parts.joined(separator: "```"), at: file)
-  }
-
-  @Test("the manual shows the plans of its server settings")
-  func manual() throws {
-    let cluster = cluster(lowThreshold: 50)
-    let retention = try planText(adding: "etcd-snapshot-retention: 10", to: cluster)
-    try expectInManual(retention, as: "changed-setting")
-    try expectInManual(planText(adding: "tls-san: [api.example.org]", to: cluster), as: "tls-san")
-  }
-
-  private func planText(adding setting: String, to cluster: String) throws -> String {
-    // The examples show a cluster without other pending changes, so its hosts have the current kill script.
-    let plan = try plan(
-      cluster.replacingOccurrences(of: "server-config: {", with: "server-config: { \(setting),"),
-      .version1,
-      facts(
-        of: .version1, replacing: Self.releasedKillScriptDigest,
-        with: sha256(of: Array(NodeScripts.kill.utf8))))
-    #expect(plan.graph.steps.count { $0.id.name == "restart" } == 3)
-    return PlanText().render(plan, hostCount: 7)
   }
 
   private func facts(of release: Release, replacing old: String = "", with new: String = "") throws
