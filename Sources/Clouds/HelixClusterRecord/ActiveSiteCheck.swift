@@ -47,13 +47,15 @@ extension Inventory {
 extension ClusterRecord {
   /// Returns the error for an inactive site that is still running k3s.
   package func inactiveSiteRunningError(_ site: SiteName) -> Diagnostic {
-    let command: FixCommand =
-      place == .home ? .failback(from: "\(site)") : .failover(to: "\(place)")
+    // A failback is refused when the cluster is settled at the primary site.
+    let command: FixCommand? = resumeCommand ?? (place == .home ? nil : .failover(to: "\(place)"))
     return Diagnostic(
       "k3s is running at site \(site), but the active site of cluster \(cluster) is \(place)",
       reason:
         "the servers there have not read the cluster record, so two copies of the cluster may be running",
-      remedy: "stop k3s at the inactive site: \(resumeCommand ?? command)")
+      remedy: command.map { "stop k3s at the inactive site: \($0)" }
+        ?? "in the AWS console, stop the instances of site \(site), or scale its EKS node group to zero"
+    )
   }
 
   /// Returns the warnings for an apply at a site.
