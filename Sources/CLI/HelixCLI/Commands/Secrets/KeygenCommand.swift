@@ -44,7 +44,7 @@ struct KeygenCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console.forSecrets(common).reportingErrors { console in
-      let path = try output ?? configuredIdentity() ?? ".age.key"
+      let path = try output ?? projectKeyPath()
       var random = SystemRandomNumberGenerator()
       let pair = try AgeKeyPair(pq ? .hybrid : .x25519, using: &random)
       let created = Date().ISO8601Format()
@@ -63,7 +63,7 @@ struct KeygenCommand: AsyncParsableCommand {
   }
 
   private func isProjectKey(_ path: String) -> Bool {
-    guard let configured = try? configuredIdentity() else { return false }
+    guard let configured = try? projectKeyPath() else { return false }
     return URL(fileURLWithPath: configured).standardizedFileURL.path
       == URL(fileURLWithPath: path).standardizedFileURL.path
   }
@@ -75,8 +75,9 @@ struct KeygenCommand: AsyncParsableCommand {
     return search?.config?.rules?.isEmpty == false
   }
 
-  private func configuredIdentity() throws -> String? {
+  private func projectKeyPath() throws -> String {
     try InventoryReader.secrets(
       folder: InventorySelection(inventory).source, reader: DiskSourceReader())?.identity?.value
+      ?? ".age.key"
   }
 }

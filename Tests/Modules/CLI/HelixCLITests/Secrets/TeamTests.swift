@@ -135,9 +135,11 @@ struct TeamTests {
     try shell("helix-infra secrets check", succeeds: isAccepted)
   }
 
-  @Test("keygen suggests keys.txt, not the project's key file, as the place for a personal key")
-  func keyAtProjectPath() throws {
-    try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")
+  @Test(
+    "keygen suggests keys.txt, not the project's key file, as the place for a personal key",
+    arguments: ["  identity: .age.key", ""])
+  func keyAtProjectPath(setting: String) throws {
+    try shell("echo '\(setting)' >>inventory/cluster.yaml")
     let output = try shell("helix-infra secrets keygen -o ./.age.key")
     #expect(!output.contains("--add-age") && output.contains("keys.txt"), "\(output)")
   }
