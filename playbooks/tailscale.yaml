@@ -1,14 +1,14 @@
 # Connects the nodes to Tailscale, so that the machines of Linode pools can reach them behind NAT.
 # "task linode" applies it once "task setup:linode" has stored the keys; see docs/guides/linode.md#connect-nodes-behind-nat.
 - name: Connect the nodes to Tailscale
-  hosts: k3s_cluster
+  hosts: server:agent
   become: true
   gather_facts: false
   tags: tailscale
   vars_files: [../inventory/cluster.yaml, ../secrets/tailscale.sops.yaml]
   vars:
     # Each node is the router for its own address. One server at a time is the router for the virtual IP.
-    tailscale_routes: "{{ ansible_host }}/32{{ ',' ~ k3s.endpoint.address ~ '/32' if 'master' in group_names else '' }}"
+    tailscale_routes: "{{ ansible_host }}/32{{ ',' ~ k3s.endpoint.address ~ '/32' if 'server' in group_names else '' }}"
   roles:
     - helix.infra.tailscale_check # changes nothing; refuses a node or a Cilium that the tasks would disrupt
   tasks:

@@ -144,6 +144,8 @@ extension WorkingCopy {
     let text = """
       all:
         children:
+          server: { children: { master: {} } }
+          agent: { children: { worker: {} } }
           k3s_cluster:
             vars: { packages: [sudo] }
             children:
