@@ -259,6 +259,6 @@ extension NodeMaintenance {
   }
 
   static var applyClusterRemedy: Remedy {
-    "first apply a playbook with the role \(K3sRole.role.name), such as playbooks/k3s.yaml"
+    "first apply a playbook with the role \(K3sRole.role.name), such as playbooks/site.yaml"
   }
 }

@@ -34,8 +34,8 @@ struct PlanCommand: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp(
       """
-      Save the facts gathered from the hosts to this file, for a bug report. The file contains no \
-      secrets.
+      Save the facts gathered from the hosts to this file, for a bug report. Known secrets are \
+      omitted, but read the file before you share it.
       """, valueName: "file"),
     completion: .file())
   var keepAnswers: String?
@@ -245,7 +245,7 @@ struct ValidateCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra validate
-        helix-infra validate -i inventory/production playbooks/k3s.yaml
+        helix-infra validate -i inventory/production playbooks/site.yaml
       """)
 
   @Argument(help: "Playbooks, in run order (\(ProjectOptions.defaultPlaybookHelp)).")

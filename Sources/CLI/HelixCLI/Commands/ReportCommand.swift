@@ -13,7 +13,8 @@ struct ReportCommand: AsyncParsableCommand {
     discussion: """
       For a plan, the page shows the interruptions in order and the changes of each host. For a \
       run, it shows a timeline of each node, etcd's voting members and the failures. The page is \
-      one file that needs no network and contains no secrets. Does not connect to any host.
+      one file that needs no network, and it hides the same secrets as a plan. Does not connect to \
+      any host.
 
       Examples:
         helix-infra report

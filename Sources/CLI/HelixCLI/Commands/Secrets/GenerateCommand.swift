@@ -13,8 +13,8 @@ struct GenerateCommand: AsyncParsableCommand {
       overwrites an existing secret, and fails if an existing secrets file cannot be decrypted.
 
       Examples:
-        helix-infra secrets generate k3s-token
-        helix-infra secrets generate k3s-token --file secrets/cluster.sops.yaml
+        helix-infra secrets generate registry-password
+        helix-infra secrets generate registry-password --file secrets/cluster.sops.yaml
       """)
 
   @Argument(help: "Name of the secret, such as k3s-token.")
