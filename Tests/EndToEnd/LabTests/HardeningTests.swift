@@ -30,6 +30,7 @@ extension EndToEndTests {
       let broken = try workingCopy.helix("apply", "--auto-approve")
       let isRolledBack = broken.all.contains(/was rolled back|rolled back on/)
       try #require(broken.status != 0 && isRolledBack, "\(broken.all)")
+      try expectInManual(broken.all, as: "hardening")
       #expect(try startTimes().count { starts[$0.key] != $0.value } == 1, "\(broken.all)")
       #expect(try self.policies() == policies)
 
