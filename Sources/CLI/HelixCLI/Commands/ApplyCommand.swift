@@ -28,7 +28,8 @@ struct ApplyCommand: AsyncParsableCommand {
   @OptionGroup var dataLoss: DataLossFlag
 
   @Flag(
-    help: "Apply even if this checkout never received the changes of a newer run, and undo them.")
+    help:
+      "Apply even if your Git checkout lacks changes that were already applied. This undoes them.")
   var allowOutdatedCheckout = false
 
   @OptionGroup var options: ApplyOptions

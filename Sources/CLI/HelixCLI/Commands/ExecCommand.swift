@@ -17,8 +17,9 @@ struct ExecCommand: AsyncParsableCommand {
       command's stderr goes to stderr. Ctrl-C stops the command on hosts where it is still \
       running.
 
-      Exit status: the highest exit status of any host, which is 124 after a timeout; 255 if a \
-      host is unreachable or its result is unknown; 64 for invalid input; 130 if interrupted.
+      Exits with the highest exit status of any host. A timeout counts as 124, and an unreachable \
+      host or an unknown result as 255. Exits with 64 for invalid input, and with 130 if \
+      interrupted.
 
       Examples:
         helix-infra exec all -- uptime

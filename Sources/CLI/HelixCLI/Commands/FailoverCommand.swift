@@ -33,10 +33,10 @@ struct FailoverStatusCommand: AsyncParsableCommand {
     commandName: "status",
     abstract: "Check whether the failover targets are ready.",
     discussion: """
-      Checks the cluster record, the AWS credentials, the CloudFormation stack, the secrets of \
-      the cluster, the token of the newest snapshot, the SSH key in authorized-keys, the k3s \
-      download source, and the backup of each volume. Starts no instances, and lists \
-      what only a drill can verify. Exits with 1 if a target is not ready.
+      Checks what a failover needs: your AWS credentials, SSH key and secrets, the CloudFormation \
+      stack, the k3s download, and a backup of each volume. Also checks the token of the newest \
+      snapshot, and the cluster record (the S3 object that names the active site). Starts no \
+      instances, and lists what only a drill can verify. Exits with 1 if a target is not ready.
 
       Also lists what AWS bills at each target. With --json, prints one line per target; see \
       `helix-infra schema failover-status`.
@@ -77,13 +77,14 @@ struct FailoverOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       """
-      Repair a missing, outdated or unreadable cluster record by naming the site that has the \
-      current data: home or a target.
+      Repair the cluster record in S3 if it is missing, outdated or unreadable. Name the site that \
+      has the current data: a target, or home for the primary site.
       """, valueName: "site")
   )
   var place: String?
 
-  @Flag(help: "With --auto-approve, take over from another run that may still be active.")
+  @Flag(
+    help: "With --auto-approve, take the failover lock from another run that may still be active.")
   var takeOver = false
 
   var choices: FailoverChoices {
@@ -135,14 +136,15 @@ struct FailoverApplyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "apply", abstract: "Fail over the cluster to a target.",
     discussion: """
-      Starts the target's instances, stops what remains of the cluster at the active site, \
-      restores the newest etcd snapshot, restores the volumes if the target sets `restore`, waits \
-      for a Ready node, cluster DNS and the checks in aws.yaml, and switches traffic to the target. \
-      To approve, type the name of the \
-      target. If the failover is interrupted or fails, run it again from any machine to resume.
+      Starts the target's instances, and stops k3s at the site that the cluster is leaving. Then \
+      restores the newest etcd snapshot at the target. If the target sets `restore`, also restores \
+      the volumes. Switches traffic once a node is Ready, cluster DNS is ready and the checks in \
+      aws.yaml pass. To approve, type the name of the target. If the failover is interrupted or \
+      fails, run it again from any machine to resume.
 
-      An eks target gets some namespaces from a Velero backup instead of the etcd snapshot. An ecs \
-      target starts its services beside the cluster, and stops nothing.
+      At an eks target, the failover restores selected namespaces from a Velero backup, and no \
+      etcd snapshot. At an ecs target, it starts the target's services and does not stop the \
+      cluster.
 
       Without --planned, the failover to an ec2 or eks target is refused while the cluster is \
       running at the primary site.
@@ -157,8 +159,8 @@ struct FailoverApplyCommand: AsyncParsableCommand {
 
   @Flag(
     help: """
-      Fail over even though the cluster is running at the primary site, after saving a final \
-      backup and snapshot.
+      Fail over even though the cluster is running at the primary site. Saves a final volume \
+      backup and etcd snapshot first.
       """)
   var planned = false
 
@@ -183,21 +185,22 @@ struct FailoverDrillCommand: AsyncParsableCommand {
     commandName: "drill", abstract: "Test a failover on a temporary copy of the cluster.",
     discussion: """
       Restores the newest snapshot and the volumes on the target's instances, runs the checks in \
-      aws.yaml, deletes the instances, and reports the recovery time and the age of the data. \
-      It fails if a restored workload does not become ready, and saves the pod states, events and \
-      restore errors in .helix-infra/drills.
+      aws.yaml, deletes the instances, and reports the recovery time and the age of the data. The \
+      drill fails if a restored workload does not become ready. To find the cause, read the pod \
+      states, events and restore errors in .helix-infra/drills.
 
       Before any pod starts in the copy, the drill disables workloads that could affect \
       production: Flux, Argo CD, external-dns, tunnels, autoscalers, backups, all Jobs and \
-      CronJobs, and the workloads listed under `quiet` in aws.yaml. At an ec2 target, a firewall \
-      also blocks connections from pods to anything outside the cluster and `drill-egress`, and \
-      workloads with host networking or network volumes are stopped.
+      CronJobs, and the workloads listed under `quiet` in aws.yaml. At an ec2 target, the drill \
+      also stops workloads that use host networking or network volumes. A firewall there lets pods \
+      connect only to the copy itself and to the networks under `drill-egress`.
 
-      At an eks target, the drill restores and deletes only the listed namespaces. At an ecs \
-      target, it starts the services, runs the checks and stops the services. Both can reach \
-      production, and require `unisolated-drills: true` in aws.yaml.
+      At an eks target, the drill restores and deletes only the namespaces in \
+      `restore.namespaces`. At an ecs target, it starts the services, runs the checks and stops \
+      the services. At eks and ecs targets, the drill's workloads can reach production, so you \
+      must set `unisolated-drills: true` in aws.yaml.
 
-      If the drill is killed, AWS scales the target to zero an hour later.
+      If the drill is killed, AWS terminates its instances or ECS tasks an hour later.
 
       Examples:
         helix-infra failover drill pilot-light
@@ -222,13 +225,17 @@ struct FailoverBackCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "back", abstract: "Fail back from a target to the primary site.",
     discussion: """
-      Saves a final backup and snapshot on the target, stops its instances, restores both on the \
-      hosts in the inventory, switches traffic to the primary site, snapshots the target's disks, \
-      and deletes its instances. If the cluster has not started at the target, or its volumes are not restored \
-      yet, the primary site resumes with its own data instead.
+      Saves a final volume backup and etcd snapshot at the target, and stops the target's \
+      instances. Then restores the backup and the snapshot at the primary site, and switches \
+      traffic there. Finally, snapshots the target's disks and deletes its instances.
 
-      From an eks target, only the volumes return; the primary site resumes with its own etcd. \
-      From an ecs target, the failback only switches traffic and stops the services.
+      If the failover stopped before it had started the cluster and restored the volumes, the \
+      failback restores nothing. The primary site then resumes with the data that it had before \
+      the failover.
+
+      From an eks target, the failback restores only the volumes, and the primary site keeps its \
+      own etcd data. From an ecs target, the failback only switches traffic and stops the \
+      services.
 
       All servers at the primary site must be reachable; they may be new hosts. If the failback \
       is interrupted or fails, run it again from any machine to resume.
@@ -274,8 +281,9 @@ struct FailoverConnectCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "connect", abstract: "Write the hosts file and kubeconfig of the active site.",
     discussion: """
-      Use it on another machine after a failover or failback. Writes only local files: \
-      inventory/hosts-TARGET.yaml, and the kubeconfig if cluster.yaml sets its path.
+      After a failover or failback, run this command on every other machine that manages the \
+      cluster. Writes only local files: inventory/hosts-TARGET.yaml, and the kubeconfig if \
+      cluster.yaml sets its path.
 
       Examples:
         helix-infra failover connect

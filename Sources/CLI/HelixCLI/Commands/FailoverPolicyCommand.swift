@@ -10,8 +10,8 @@ struct FailoverPolicyCommand: AsyncParsableCommand {
       covers only the platforms, buckets and DNS records that the inventory uses. Sends no \
       request to AWS.
 
-      Print it again after you add something to aws.yaml. After you remove something, keep the \
-      previous policy until the change is applied.
+      After you add something to aws.yaml, print and attach the policy again. After you remove \
+      something, keep the old policy attached until you have applied the removal.
 
       The stacks contain IAM roles, so the policy allows creating roles with any permissions. \
       Attach it only to identities that you would trust as administrators of the account.

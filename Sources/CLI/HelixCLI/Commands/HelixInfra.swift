@@ -19,12 +19,20 @@ package struct HelixInfra: AsyncParsableCommand {
       Compares an Ansible inventory and playbooks with the current state of every host, shows the \
       differences as a plan, and applies the plan as a dependency graph of steps.
 
-      Exit status: 0 success, 1 failure, 2 changes pending (plan --detailed-exitcode, drift, \
-      upgrade status) or warnings (status --detailed-exitcode), 3 partially applied, 4 refused as \
-      unsafe, 5 another run holds the lock, 64 usage error or invalid input, 130 interrupted.
+      Exit status:
+        0    success
+        1    failure
+        2    changes are pending (plan --detailed-exitcode, drift, upgrade status),
+             or the cluster has warnings (status --detailed-exitcode)
+        3    partially applied
+        4    refused as unsafe
+        5    another run holds the lock
+        64   usage error or invalid input
+        130  interrupted
 
-      Messages refer to the manual as docs/…; it is installed in share/doc/helix-infra. For shell \
-      completion, use --generate-completion-script bash, zsh or fish.
+      Paths that start with docs/ refer to the manual, which is installed in \
+      share/doc/helix-infra. For shell completion, use --generate-completion-script bash, zsh or \
+      fish.
 
       Examples:
         helix-infra init --help

@@ -10,11 +10,12 @@ struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "history", abstract: "List previous runs, or show the events of one run.",
     discussion: """
-      The list has one row for each run: its start time, result, duration, command with the first \
-      error or change, and user. The details of a run add its hosts, Git commit, changes and steps.
+      Lists one run per row, with its start time, result, duration, command and user. After the \
+      command, the row shows the run's first error, or its first change if there was no error. To \
+      see the hosts, Git commit, changes and steps of one run, pass its start time.
 
-      Without --cluster, reads only the run records in the working directory, omits those of other \
-      clusters than the selected one, and ignores the connection options.
+      By default, shows only the selected cluster's runs that are recorded in the working \
+      directory, and connects to no host.
 
       Examples:
         helix-infra history
@@ -24,11 +25,11 @@ struct HistoryCommand: AsyncParsableCommand {
       """)
 
   @Argument(
-    help: "Run to show: last, its start time as listed, or its run record file.",
+    help: "Run to show: a start time from the list, a run record file, or the word last.",
     completion: .file())
   var record: String?
 
-  @Flag(help: "Show the runs of all operators, from the summaries on the servers.")
+  @Flag(help: "Show the runs of all operators, which are summarized on the cluster's servers.")
   var cluster: Bool = false
 
   @OptionGroup var inventory: InventoryOptions

@@ -14,15 +14,17 @@ struct InitCommand: AsyncParsableCommand {
       With --server, writes an inventory, cluster.yaml, playbooks, a Taskfile and an encrypted \
       token for a new cluster, without contacting any host. Run apply afterwards.
 
-      Otherwise, reads how k3s runs on the inventory's hosts, and writes cluster.yaml, host \
-      variables, a playbook and the cluster's secrets. Does not change any host or overwrite any \
-      file. Run plan afterwards to see what apply would change.
+      Without --server, adopts the cluster that already runs on the inventory's hosts: reads its \
+      k3s settings, and writes cluster.yaml, host variables, a playbook and the cluster's secrets. \
+      Does not change any host or overwrite any file. Run plan afterwards to see what apply would \
+      change.
 
-      Unless .sops.yaml exists, also writes SOPS rules for secrets/ and manifests/. They use your age \
-      key, which init generates in ~/.config/sops/age/keys.txt if you have none.
+      Unless .sops.yaml exists, also writes SOPS rules for secrets/ and manifests/. The rules \
+      encrypt for your age key. If you have no key, init generates one in \
+      ~/.config/sops/age/keys.txt.
 
-      Each cluster needs its own inventory directory. If clusters would share one, init writes \
-      nothing and prints the commands that separate them.
+      Each cluster needs its own inventory directory. If two clusters would share a directory, \
+      init writes nothing and prints the commands that separate them.
 
       Examples:
         helix-infra init home --server 10.0.0.11 --agent 10.0.0.21 10.0.0.22

@@ -11,8 +11,8 @@ struct KubeconfigCommand: AsyncParsableCommand {
     commandName: "kubeconfig", abstract: "Print the admin kubeconfig, or merge it into kubectl's.",
     discussion: """
       Reads the kubeconfig from a server, and names its entries after the cluster. Changes no host \
-      and does not take the cluster lock. If a server is down and no endpoint responds, the \
-      kubeconfig uses the address of a running server.
+      and does not take the cluster lock. If a server is down and the cluster has no working \
+      k3s.endpoint, the kubeconfig points at a running server.
 
       The output contains the administrator's private key.
 

@@ -14,7 +14,7 @@ struct LogsCommand: AsyncParsableCommand {
       are redacted, and control characters are escaped.
 
       Without --lines and --since, shows the last \(JournalQuery.defaultLines) entries of each \
-      host, and more if that is needed to include a recent failure of k3s.
+      host. If k3s failed recently, shows enough earlier entries to include the failure.
 
       Exit status: 0 if every journal was read, even an empty one; 255 if a host is unreachable; \
       the status of journalctl if it failed; 64 for invalid input; 130 if interrupted.

@@ -10,8 +10,8 @@ struct NodeRejoinCommand: AsyncParsableCommand {
       asks for approval. Then stops k3s on the server, moves its etcd data aside, removes its etcd \
       member and joins it again. The server keeps its Node, pods, local volumes and snapshots.
 
-      The other servers must be healthy and have quorum without it. If the command is \
-      interrupted, run it again.
+      The other servers must be healthy, and must have etcd quorum without this server. If the \
+      command is interrupted, run it again.
 
       Examples:
         helix-infra node rejoin server-3

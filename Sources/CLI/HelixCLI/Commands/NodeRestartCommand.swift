@@ -8,13 +8,15 @@ struct NodeRestartCommand: AsyncParsableCommand {
     commandName: "restart", abstract: "Perform a rolling restart of k3s, or a rolling reboot.",
     discussion: """
       Shows a plan and asks for approval. Then restarts k3s on the servers, one at a time, and on \
-      the agents, with the quorum checks, health checks and hooks of a rollout. Pods keep running. \
-      The restart also applies pending k3s settings, but never installs or upgrades k3s.
+      the agents. Like apply, it checks etcd quorum and node health, and runs your rollout.hooks. \
+      Pods keep running. The restart also applies pending k3s settings, but never installs or \
+      upgrades k3s.
 
-      With --reboot, drains and reboots each node instead, and applies no settings. The drain \
-      options and the concurrency are those of os-update in cluster.yaml.
+      With --reboot, drains and reboots each node instead, and applies no settings. The os-update \
+      section of cluster.yaml sets the drain options and the number of agents that reboot at once.
 
-      If the command is interrupted or defers a node, run it again within 24 hours to resume.
+      If the command is interrupted, or defers (skips) a node, run it again within 24 hours. The \
+      second run restarts only the remaining nodes.
 
       Examples:
         helix-infra node restart agent-3

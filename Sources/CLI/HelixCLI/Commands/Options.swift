@@ -52,8 +52,8 @@ struct InventoryOptions: ParsableArguments {
   static var help: ArgumentHelp {
     ArgumentHelp(
       """
-      Inventory directory or hosts file (default: inventory, or as ANSIBLE_INVENTORY or ansible.cfg \
-      set it if inventory/cluster.yaml is missing).
+      Inventory directory or hosts file. The default is inventory/. If that directory has no \
+      cluster.yaml, ANSIBLE_INVENTORY and ansible.cfg take precedence.
       """, valueName: "path")
   }
 
@@ -222,7 +222,7 @@ struct SecretsOptions: ParsableArguments {
 struct ParallelismOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Maximum number of steps (for exec, hosts) to run in parallel, from 1 to 1000.",
+      "Maximum number of parallel steps, from 1 to 1000. For exec, the number of hosts.",
       valueName: "n"))
   var parallelism = standard
 

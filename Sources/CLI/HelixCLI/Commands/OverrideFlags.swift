@@ -4,7 +4,8 @@ import HelixApp
 // The flags that waive a safety check. Each is named by the refusal that it overrides.
 
 struct NewClusterFlag: ParsableArguments {
-  @Flag(help: "Create an empty cluster even if an earlier one was lost, instead of restoring it.")
+  @Flag(
+    help: "If the previous cluster was lost, create an empty one instead of requiring a restore.")
   var newCluster = false
 
   var value: Bool? { newCluster ? true : nil }
@@ -18,7 +19,7 @@ struct DataLossFlag: ParsableArguments {
 }
 
 struct WithoutTokenFlag: ParsableArguments {
-  @Flag(help: "Continue even if the token does not prove that the hosts belong to this cluster.")
+  @Flag(help: "Continue even if a host's cluster token differs from yours or cannot be checked.")
   var withoutToken = false
 
   var overrides: Set<Override> { withoutToken ? [.token] : [] }

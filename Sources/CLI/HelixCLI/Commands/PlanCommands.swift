@@ -160,10 +160,10 @@ struct DriftCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drift", abstract: "Detect drift between the hosts and the configuration files.",
     discussion: """
-      Lists each resource that differs, and whether it changed in the files or on the host, if that \
-      is known. Run plan to see the differences in full, with the restarts and hooks that they \
-      cause. Does not change any host. Exits with 0 if there is no drift, and with 2 if there is or \
-      if a host could not be checked.
+      Lists each resource that differs. Where possible, also reports whether your files or the \
+      host changed. Run plan to see the differences in full, with the restarts and hooks that they \
+      cause. Does not change any host. Exits with 0 if there is no drift. Exits with 2 if there is \
+      drift, or if a host could not be checked.
 
       Examples:
         helix-infra drift
@@ -194,9 +194,9 @@ struct GraphCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "graph", abstract: "Print the dependency graph of a plan's steps.",
     discussion: """
-      Reads a saved plan, or creates a plan from playbooks. Steps are grouped by host, and \
-      dependencies that follow from others are omitted. To render DOT output, pipe it to `dot \
-      -Tsvg`. GitHub and GitLab render Mermaid output in Markdown.
+      Reads a saved plan, or creates a plan from playbooks. Steps are grouped by host. A \
+      dependency is omitted if other dependencies already imply it. To render DOT output, pipe it \
+      to `dot -Tsvg`. GitHub and GitLab render Mermaid output in Markdown.
 
       Examples:
         helix-infra graph
@@ -211,7 +211,7 @@ struct GraphCommand: AsyncParsableCommand {
   @Option(help: "Output format; dot is the Graphviz language.")
   var format: GraphText.Format = .dot
 
-  @Flag(name: .shortAndLong, help: "Show every dependency, and the bookkeeping steps.")
+  @Flag(name: .shortAndLong, help: "Also show implied dependencies and internal steps.")
   var verbose = false
 
   @OptionGroup var options: PlanOptions
@@ -240,8 +240,8 @@ struct ValidateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "validate", abstract: "Check the inventory and playbooks for errors.",
     discussion: """
-      Does not connect to any host, and needs no key: it neither decrypts secrets nor verifies their \
-      integrity, which plan does. Exits with 64 if there are errors.
+      Does not connect to any host. Needs no key, because it does not decrypt secrets or verify \
+      their integrity; run plan for that. Exits with 64 if there are errors.
 
       Examples:
         helix-infra validate

@@ -73,9 +73,12 @@ struct PoolCheckCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check", abstract: "Test a node pool with one temporary Linode.",
     discussion: """
-      Shows the price and asks for approval. Creates one Linode, waits until it joins, tests pod \
-      traffic with every node and cluster DNS, and deletes it. The Linode is not a member of the \
-      pool, and gets none of your pods. Its join resumes a pool that has stopped after failed joins.
+      Shows the price and asks for approval. Creates one Linode, waits until it joins, tests \
+      cluster DNS and pod traffic to every node, and deletes the Linode. The Linode is not a \
+      member of the pool, and gets none of your pods.
+
+      A pool stops creating Linodes after three of them in a row fail to join. If the temporary \
+      Linode joins, the pool resumes.
 
       Examples:
         helix-infra pool check burst
@@ -111,7 +114,7 @@ struct PoolScaleCommand: AsyncParsableCommand {
     discussion: """
       Shows a plan and asks for approval. When scaling up, waits until the new nodes are ready. \
       When scaling down, drains nodes before deleting their Linodes. If cluster-autoscaler is \
-      running, it continues from the new size and removes nodes that are not needed.
+      running, it can resize the pool again, and removes new nodes that are not needed.
 
       Examples:
         helix-infra pool scale burst 3

@@ -37,7 +37,7 @@ struct FilterOptions: ParsableArguments {
 struct TaskFilterOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Limit the run to resources whose address matches, such as 'agent-*/k3s-*'; repeatable.",
+      "Limit the run to this HOST/RESOURCE pattern, such as 'agent-*/k3s-*'; repeatable.",
       valueName: "address"))
   var target: [String] = []
 

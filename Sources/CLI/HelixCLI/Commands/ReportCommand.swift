@@ -11,10 +11,10 @@ struct ReportCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "report", abstract: "Write a saved plan or a run as an HTML page.",
     discussion: """
-      For a plan, the page shows the interruptions in order and the changes of each host. For a \
-      run, it shows a timeline of each node, etcd's voting members and the failures. The page is \
-      one file that needs no network, and it hides the same secrets as a plan. Does not connect to \
-      any host.
+      For a plan, the page shows each host's changes, and the order of restarts and other \
+      interruptions. For a run, it shows a timeline of each node, etcd's voting members and the \
+      failures. The page is one file that needs no network, and it hides the same secrets as a \
+      plan. Does not connect to any host.
 
       Examples:
         helix-infra report
@@ -22,7 +22,7 @@ struct ReportCommand: AsyncParsableCommand {
       """)
 
   @Argument(
-    help: "A saved plan, or a run: last, its start time as history lists it, or its record file.",
+    help: "A saved plan, a run record file, a run's start time from history, or the word last.",
     completion: .file())
   var source = RunHistory.last
 

@@ -20,8 +20,9 @@ struct TokenRotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate", abstract: "Rotate the cluster token to the current value of its secret.",
     discussion: """
-      First store the new token in the secret that k3s.token refers to. Exits with 1 if the \
-      secret has no new value, unless the token was rotated within the last hour.
+      First store the new token in the secret that k3s.token refers to. If the secret still holds \
+      the current token, the command exits with 1. In the first hour after a rotation, an \
+      unchanged secret is not an error.
 
       Shows a plan and asks for approval. Then saves the old and new tokens on every server, \
       rotates the cluster token, performs a rolling restart of the servers and then the agents, \

@@ -29,9 +29,9 @@ struct SchemaCommand: AsyncParsableCommand {
       "Schema to print.",
       discussion: """
         cluster, linode and aws describe the inventory files of those names. plan, facts, exec, \
-        status and simulate describe the --json output of those commands. The others describe the \
-        --json output of apply (events), unlock (lock), etcd list (snapshots), pool list (pools), \
-        upgrade status (upgrade-status) and failover status (failover-status).
+        status and simulate describe the --json output of those commands. upgrade-status and \
+        failover-status do the same for upgrade status and failover status. Use events for apply, \
+        lock for unlock, snapshots for etcd list, and pools for pool list.
         """))
   var document: Document
 

@@ -13,8 +13,8 @@ struct UnlockCommand: AsyncParsableCommand {
       Shows, for each server, the lock holder, when it acquired the lock, and whether its run is \
       still active. Removes expired locks. The lock of a killed run expires automatically.
 
-      The lock of an active run is removed only if you answer "yes" or pass --force. That run can \
-      then make no further changes on any reachable host.
+      The lock of an active run is removed only if you answer "yes" or pass --force. The run that \
+      loses the lock can no longer change any host that unlock could reach.
 
       Exit status: 0 the lock is free, 5 an active run still holds it, 1 servers could not be \
       queried.

@@ -8,31 +8,35 @@ struct UpgradeRollbackCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rollback", abstract: "Undo an upgrade, after you have set k3s.version back.",
     discussion: """
-      Works after a finished or partial upgrade, with any strategy, and while the API is down. If \
-      the minor versions of Kubernetes and etcd are unchanged, performs a rolling restart, and no \
-      write is lost. Otherwise, restores the snapshot that the upgrade saved: all later changes to \
-      the cluster are lost, and you approve the plan by typing the cluster name.
+      Works after a finished or partial upgrade, with any upgrade.strategy, and while the API is \
+      down.
+
+      If the upgrade changed only patch versions, the rollback is a rolling restart and loses no \
+      data. If the upgrade changed the minor version of Kubernetes or etcd, the rollback restores \
+      the snapshot from before the upgrade. All changes to the cluster since that snapshot are \
+      lost, so you must approve by typing the cluster name.
 
       If the command is interrupted, run it again to resume. See docs/guides/upgrade.md.
 
       Examples:
         helix-infra upgrade rollback
-        helix-infra upgrade rollback --snapshot before-v1.36.6-k3s1-server-1-1795239932
+        helix-infra upgrade rollback --snapshot before-v1.33.4-k3s1-server-1-1795239932
       """)
 
   @Option(
     help: ArgumentHelp(
       """
-      Restore this snapshot instead of the recorded one: a name as shown by etcd list, or a path \
-      on this machine that contains a slash.
+      Restore this snapshot instead of the one that the upgrade saved. Give a name from etcd list, \
+      or the path of a local file. A path must contain a slash.
       """, valueName: "name"), completion: .file())
   var snapshot: String?
 
-  @Flag(help: "With --snapshot, allow a snapshot that contains traces of a newer k3s version.")
+  @Flag(
+    help: "With --snapshot, allow a snapshot that contains data written by a newer k3s version.")
   var anyRelease = false
 
   @Flag(
-    help: "Roll back even if this checkout never received the changes of a newer run.")
+    help: "Roll back even if your Git checkout lacks changes that were already applied.")
   var allowOutdatedCheckout = false
 
   @OptionGroup var options: ApplyOptions

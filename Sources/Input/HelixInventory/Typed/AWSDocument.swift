@@ -21,9 +21,9 @@ enum AWSDocument {
         + " least one."),
     .optional(
       "allow", .list(of: .text(example: "203.0.113.0/24")),
-      "The networks, in CIDR notation, that may reach SSH and the Kubernetes API on"
-        + " the instances. An `ec2` target needs at least one. The public IPv4 networks also"
-        + " restrict the API of an `eks` target."),
+      "The networks, in CIDR notation, that may reach SSH and the Kubernetes API"
+        + " on the instances. An `ec2` target needs at least one. If the list has"
+        + " public IPv4 networks, only those may reach the API of an `eks` target."),
     .optional(
       "buckets", .list(of: .text(example: "helix-etcd")),
       "The S3 buckets to create. helix-infra never deletes them."),
@@ -39,7 +39,7 @@ enum AWSDocument {
       "platform", .enumeration(AWSSpec.Platform.allCases.map(\.rawValue)),
       "The AWS service that the target uses. `ec2` restores the k3s cluster from an"
         + " etcd snapshot. `eks` restores some namespaces into an EKS cluster with Velero."
-        + " `ecs` runs stateless containers beside the cluster."),
+        + " `ecs` runs stateless containers on Fargate, without stopping the cluster."),
     .optional(
       "version", .text(example: "\"1.35\""),
       "The Kubernetes minor version of an `eks` target. It is required for `eks` and"
@@ -66,8 +66,8 @@ enum AWSDocument {
     ),
     .optional(
       "rpo", .duration,
-      "The recovery point objective (RPO): the maximum age of the newest etcd"
-        + " snapshot. If unset, the age is not checked."),
+      "The recovery point objective (RPO). `failover status` fails if the newest"
+        + " etcd snapshot is older than this. If unset, the age is not checked."),
     .optional(
       "disk-size", .integer(8...16_384), "The disk size of each instance, in GiB.",
       default: .integer(AWSSpec.Target.defaultDiskSize)),
@@ -84,8 +84,8 @@ enum AWSDocument {
         + " the target."),
     .optional(
       "ports", .list(of: .integer(1...65_535)),
-      "The TCP ports that are open to the internet. A drill at an `ec2` or `eks` target"
-        + " opens them only to `allow`.",
+      "The TCP ports that are open to the internet. A drill at an `ec2`"
+        + " or `eks` target opens them only to the networks under `allow`.",
       default: .list(of: AWSSpec.Target.defaultPorts.map { .integer($0) })),
     .optional(
       "prepare", .text(example: "playbooks/prepare.yaml"),
@@ -97,14 +97,14 @@ enum AWSDocument {
         + " cluster.yaml or `k3s_config`, and `null` removes the setting."),
     .optional(
       "hook", .text(example: "scripts/configure-site"),
-      "The command that adapts the cluster to a site before pods are scheduled, in a failover,"
-        + " failback or drill of an `ec2` target. It runs on this machine with `$KUBECONFIG` and"
-        + " `$HELIX_SITE` set."),
+      "A command that adapts the restored cluster, such as its pod network, before"
+        + " pods are scheduled. An `ec2` target uses it in each failover, failback and"
+        + " drill. It runs on this machine with `$KUBECONFIG` and `$HELIX_SITE` set."),
     .optional(
       "checks", .list(of: .text(example: "curl -fsS https://example.org/healthz")),
-      "Health check commands that run on this machine and must succeed before traffic"
-        + " is switched to the target. `$HELIX_ADDRESSES` contains the addresses to check,"
-        + " and `$HELIX_ADDRESS` the first of them."),
+      "Health check commands that run on this machine and must succeed"
+        + " before traffic is switched to the target. `$HELIX_ADDRESSES` contains"
+        + " the site's addresses, and `$HELIX_ADDRESS` contains the first one."),
     .optional(
       "dns",
       .either(
@@ -135,13 +135,13 @@ enum AWSDocument {
         + " drill at an `ec2` target."),
     .optional(
       "unisolated-drills", .bool,
-      "Whether a drill's applications may reach production. Drills at `eks` and `ecs` targets require it."
-        + " At an `ec2` target, it keeps workloads with host networking or network volumes running.",
+      "Whether a drill may reach production. `eks` and `ecs` drills require `true`. With `true`,"
+        + " an `ec2` drill does not stop workloads that use host networking or network volumes.",
       default: .bool(false)),
     .optional(
       "restore", restoreSchema,
-      "How the data of node-bound volumes is restored in a failover, failback or drill."
-        + " Set either `velero`, or `command` and `backup`. If unset, that data does not move."),
+      "How a failover, failback or drill restores node-bound volumes, such as local-path."
+        + " Set either `velero`, or both `command` and `backup`. If unset, no volume is restored."),
     .optional(
       "autoscale",
       .fields([
@@ -150,8 +150,8 @@ enum AWSDocument {
           default: .integer(0)),
         .required("max", .integer(1...1000), "The maximum number of instances."),
       ]),
-      "An elastic group of agents for an `ec2` or `eks` target, which cluster-autoscaler"
-        + " sizes. Only pods that tolerate the taint `helix.infra/elastic` run there."),
+      "Extra agents that cluster-autoscaler adds and removes at an `ec2` or `eks` target."
+        + " Only pods that tolerate the taint `helix.infra/elastic` run on these agents."),
     .optional(
       "manifests", .list(of: .text(example: "playbooks/eks")),
       "The files and directories that kubectl applies to an `eks` target, in this order,"
@@ -178,25 +178,25 @@ enum AWSDocument {
       .fields([
         .required(
           "schedule", .text(example: "daily"),
-          "The Velero Schedule whose newest backup is restored. A final backup uses its template."),
+          "The Velero Schedule whose newest backup is restored. New backups use its template."),
         .optional(
           "namespace", .text(example: "velero"), "The namespace in which Velero runs.",
           default: .text(AWSSpec.Restore.defaultVeleroNamespace)),
       ]), "Restores the volumes from Velero's file system backups."),
     .optional(
       "command", .text(example: "scripts/restic-volumes restore"),
-      "The command that restores the backup `$HELIX_BACKUP`, which may be `latest`, into"
-        + " the empty claims in `$HELIX_CLAIMS`. It runs on this machine with `$KUBECONFIG` set."),
+      "The command that restores the empty claims in `$HELIX_CLAIMS`. It runs on this machine"
+        + " with `$KUBECONFIG` set. `$HELIX_BACKUP` is the name of the backup, or `latest`."),
     .optional(
       "backup", .text(example: "scripts/restic-volumes backup"),
-      "The command that saves the claims in `$HELIX_CLAIMS` as the backup `$HELIX_BACKUP`"
-        + " before a planned failover or a failback. It runs in the same way as `command`."),
+      "The command that takes a final backup in a planned failover or a failback. It runs like"
+        + " `command`, and must save the claims in `$HELIX_CLAIMS` as backup `$HELIX_BACKUP`."),
     .optional(
       "namespaces", .list(of: .text(example: "shop")),
       "The namespaces to restore. It is required for `eks` and not allowed for `ec2`."),
     .optional(
       "exclude", .list(of: .text(example: "monitoring/prometheus-data")),
-      "The node-bound claims, each as `NAMESPACE/NAME`, that are not restored."),
+      "The PersistentVolumeClaims whose data is not restored, each as `NAMESPACE/NAME`."),
     .optional(
       "pause", .list(of: .text(example: "cnpg-system/cnpg-controller-manager")),
       "Additional Deployments, StatefulSets and DaemonSets, each as `NAMESPACE/NAME`, to"
@@ -208,7 +208,7 @@ enum AWSDocument {
     .optional("port", .integer(1...65_535), "The TCP port on which the container listens."),
     .optional(
       "public-port", .integer(1...65_535),
-      "The TCP port of the load balancer that leads to `port`. Defaults to `port`."),
+      "The load balancer's TCP port, which forwards to `port`. Defaults to `port`."),
     .optional(
       "count", .integer(1...5000), "The number of tasks during a failover.",
       default: .integer(AWSSpec.Service.defaultCount)),
@@ -221,7 +221,7 @@ enum AWSDocument {
       default: .integer(AWSSpec.Service.defaultMemory)),
     .optional(
       "environment", .openMapping,
-      "The environment variables of the container. They are visible in the template."),
+      "The environment variables of the container. CloudFormation shows them in plaintext."),
     .optional(
       "secrets",
       .mapping(of: .text(example: "arn:aws:ssm:eu-central-1:123456789012:parameter/db-password")),

@@ -36,7 +36,7 @@ enum ClusterDocument {
     .required(
       "version", .text(example: "v1.36.6+k3s1"),
       "The k3s version that every node runs. Use the full tag, such as"
-        + " `v1.36.6+k3s1`."),
+        + " `v1.32.3+k3s1`."),
     .required(
       "servers", hostPatternsSchema("server"),
       "The hosts that are servers (control-plane nodes). The value is an Ansible host"
@@ -76,17 +76,18 @@ enum ClusterDocument {
       .fields([
         .optional(
           "mirror", .text(example: "https://github.com/k3s-io/k3s/releases/download"),
-          "The base URL from which k3s releases are downloaded, as `URL/TAG/FILE`. It"
-            + " cannot be combined with `folder`.", default: defaultMirror),
+          "The base URL of k3s downloads. Each file is fetched from `URL/VERSION/FILE`."
+            + " This key cannot be combined with `folder`.", default: defaultMirror),
         .optional(
           "folder", .text(example: "artifacts"),
-          "A local directory that contains k3s releases as `TAG/FILE`, for air-gapped"
-            + " installation. It cannot be combined with `mirror`."),
+          "A local directory of k3s downloads for air-gapped installation, with"
+            + " one subdirectory per version. It cannot be combined with `mirror`."),
         .optional(
           "images", .either(.list(of: .text(example: "app.tar")), .bool),
-          "The image archives to copy to every node. `true` copies the air-gap images of"
-            + " k3s. A list copies those and the named files, which must be next to the"
-            + " release's files.", default: .bool(false)
+          "The image archives to copy to every node. `true` copies the air-gap"
+            + " images of k3s. A list such as `[app.tar]` also copies your own"
+            + " archives, which must be in the same directory as the k3s binary.",
+          default: .bool(false)
         ),
       ]),
       "The source of k3s binaries and image archives. Defaults to the k3s releases on"
@@ -143,8 +144,8 @@ enum ClusterDocument {
           "secrets", .list(of: .text(example: "bootstrap/github.sops.yaml")),
           "SOPS-encrypted Secret manifests that must be applied before Flux is installed."),
       ]),
-      "The Kubernetes Secret in which to store the key of `secrets.identity`, so that Flux can"
-        + " decrypt manifests."),
+      "The Kubernetes Secret that receives the age key from the"
+        + " `secrets.identity` file. Flux uses this key to decrypt manifests."),
   ])
 
   private static func hostPatternsSchema(_ example: String) -> Schema {

@@ -21,8 +21,8 @@ enum ManifestsDocument {
           .optional("files", filesSchema, filesDescription),
           .optional(
             "ready", .list(of: readyCheckSchema),
-            "Additional readiness checks for the phase. Each is an object, written as"
-              + " `TYPE/NAMESPACE/NAME` or `TYPE/NAME`, or an API request with `get` and `has`."),
+            "Additional readiness checks. To wait for an object, write `TYPE/NAMESPACE/NAME`"
+              + " or `TYPE/NAME`. To wait for an API response, set `get` and `has`."),
           .optional(
             "once", .bool,
             "Whether to stop managing the objects once the phase is ready. After that,"

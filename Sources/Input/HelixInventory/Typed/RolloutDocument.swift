@@ -12,9 +12,9 @@ enum RolloutDocument {
         + " to `upgrade.plans.agents.concurrency`, or to 10 without an `upgrade` section."),
     .optional(
       "checks", commands([hosts], example: "curl -fsS http://localhost/", timeout: checkTimeout),
-      "Shell commands that run as root on the canary, before its change and during `watch`."
-        + " If one passed before and then fails three times in a row, the canary fails its"
-        + " health check. `$HELIX_NODE` is the name of the node."),
+      "Shell commands that test the canary (the first node to change) during `watch`."
+        + " They run as root on that node, `$HELIX_NODE`. If a command fails three times in a row,"
+        + " the canary is rolled back. A command that already fails before the change is skipped."),
     .optional(
       "hooks", .fields(hooks),
       "Shell commands that run before and after nodes are restarted, drained,"
@@ -27,8 +27,8 @@ enum RolloutDocument {
 
   private static let watchField = Schema.Field.optional(
     "watch", .durationOrZero,
-    "How long the canary, the first node to get a change, must stay healthy before"
-      + " the rollout continues. With `0s`, the canary gets only the health check of every node.",
+    "How long the canary, the first node to get a change, must stay healthy before the"
+      + " rollout continues. With `0s`, the canary only has to pass the usual health check.",
     default: .duration(seconds: RolloutSpec().watchSeconds))
 
   private static let hooks: [Schema.Field] = [
@@ -52,8 +52,8 @@ enum RolloutDocument {
   private static let nodeHookFields: [Schema.Field] = [
     .optional(
       "on", .enumeration(HookCommand.Place.allCases.map(\.rawValue)),
-      "Where the command runs: `here` is the machine that runs helix-infra, and"
-        + " `node` is the node being changed, as root.",
+      "Where the command runs. `here` is the machine that runs helix-infra."
+        + " With `node`, the command runs as root on the node that is being changed.",
       default: .text(HookCommand("").place.rawValue)),
     hosts,
   ]

@@ -14,9 +14,9 @@ enum UpgradeDocument {
   static let schema = Schema.fields([
     .optional(
       "strategy", .enumeration(UpgradeSpec.Strategy.allCases.map(\.rawValue)),
-      "How nodes are upgraded: `controller` uses system-upgrade-controller, `ssh`"
-        + " has helix-infra upgrade them over SSH, and `external` leaves upgrades to another"
-        + " tool. A project that uses the controller must set this key.",
+      "How nodes are upgraded: `controller` uses system-upgrade-controller, `ssh` has"
+        + " helix-infra upgrade them over SSH, and `external` leaves upgrades to another"
+        + " tool. To use the controller, you must set `strategy: controller` explicitly.",
       default: .text(UpgradeSpec.defaultStrategy.rawValue)),
     .optional(
       "through", .list(of: .text(example: "v1.35.10+k3s1")),
@@ -53,10 +53,11 @@ enum UpgradeDocument {
   private static let planSchema = Schema.fields([
     .optional(
       "concurrency", .integer(1...100),
-      "The number of nodes to upgrade at the same time. For agents, it also applies"
-        + " to rolling restarts, unless `rollout.concurrency` is set."
-        + " Servers are always upgraded one at a time, and a value"
-        + " that would break etcd quorum is an error.", default: .integer(defaultPlan.concurrency)),
+      "The number of nodes to upgrade at the same time. For agents, it"
+        + " also applies to rolling restarts, unless `rollout.concurrency` is"
+        + " set. Servers are always upgraded one at a time. A value for servers"
+        + " is an error if stopping that many servers would break etcd quorum.",
+      default: .integer(defaultPlan.concurrency)),
     .optional(
       "cordon", .bool,
       "Whether to cordon a node while it is upgraded. A drained node is always"
@@ -76,9 +77,9 @@ enum UpgradeDocument {
       default: .bool(defaultPlan.exclusive)),
     .optional(
       "window", windowSchema,
-      "The maintenance window in which upgrades may start. If unset, they may start"
-        + " at any time. Only the `controller` strategy uses this key, and the default"
-        + " controller version does not support it."),
+      "The maintenance window in which upgrades may start. If unset, they"
+        + " may start at any time. Only the `controller` strategy uses this"
+        + " key, and it needs `upgrade.controller.version` v0.15 or later."),
     .optional(
       "deadline", .duration,
       "The time limit for the upgrade Job of one node. Defaults to 1h, or to the"

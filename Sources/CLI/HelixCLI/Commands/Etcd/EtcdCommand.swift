@@ -28,13 +28,13 @@ struct EtcdSaveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "save", abstract: "Save an etcd snapshot.",
     discussion: """
-      A running server saves the snapshot in the directory of its scheduled snapshots, and \
-      uploads it to S3 if k3s is configured to. Otherwise another server, if there is one, gets a \
-      copy. The snapshot's integrity and token are checked. Does not ask for approval. Restoring \
-      the snapshot requires the cluster token that was in use when it was saved.
+      A running server saves the snapshot next to its scheduled snapshots, and helix-infra \
+      verifies it. If k3s uses S3, the snapshot is uploaded there. Without S3, it is copied to a \
+      second server, if there is one. Does not ask for approval. To restore the snapshot, you need \
+      the cluster token that was in use when the snapshot was saved.
 
       On a server with SQLite, k3s is stopped while its data is copied, so the API is briefly \
-      unavailable. The snapshot contains the token.
+      unavailable. A SQLite snapshot contains the cluster token.
 
       Examples:
         helix-infra etcd save
@@ -75,14 +75,16 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "restore", abstract: "Restore the cluster from an etcd snapshot.",
     discussion: """
-      Verifies the snapshot and its token, stops k3s on all servers, then restores the snapshot \
-      on one server, rejoins the others and restarts the containers. All changes to the cluster \
-      since the snapshot are lost. Applies no pending setting, upgrade or manifest. If the \
-      restore is interrupted, run the command that it prints.
+      Verifies the snapshot and its token, stops k3s on all servers, then restores the snapshot on \
+      one server, rejoins the others and restarts the containers. All changes to the cluster since \
+      the snapshot are lost. The restore does not apply pending changes to your settings, k3s \
+      version or manifests. If the restore is interrupted, run the command that it prints.
 
-      If no server has cluster data, first installs k3s on the first server with the settings of \
-      cluster.yaml; run apply afterwards to join the other new hosts. This also works for a SQLite \
-      snapshot. Every restore updates the kubeconfig that cluster.yaml declares.
+      You can also restore an etcd or SQLite snapshot onto new hosts. If no server has cluster \
+      data, the command installs k3s on the first server, with the settings in cluster.yaml. Run \
+      apply afterwards to join the other hosts.
+
+      If cluster.yaml sets kubeconfig, every restore updates that file.
 
       Examples:
         helix-infra etcd restore on-demand-server-1-1795239932
@@ -102,7 +104,7 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
 
   @Flag(
     help:
-      "Stop a running cluster even if its snapshot in S3 cannot be downloaded and checked first.")
+      "Restore from S3 even if the snapshot cannot be verified before the cluster is stopped.")
   var allowUnverified = false
 
   @OptionGroup var options: ApplyOptions
@@ -154,8 +156,9 @@ struct EtcdPruneCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "prune", abstract: "Delete the oldest etcd snapshots on every server.",
     discussion: """
-      k3s prunes only its scheduled snapshots automatically. Use this command for the others. \
-      Copies of another server's snapshots are counted separately.
+      k3s prunes only its scheduled snapshots automatically. Use this command to prune any other \
+      snapshots, such as those from etcd save. If a server also holds copies of another server's \
+      snapshots, --keep applies to those copies separately.
 
       Examples:
         helix-infra etcd prune --keep 5

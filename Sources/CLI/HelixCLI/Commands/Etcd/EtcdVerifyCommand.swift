@@ -12,9 +12,10 @@ struct EtcdVerifyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify", abstract: "Check the integrity and the token of an etcd snapshot.",
     discussion: """
-      Checks every copy of the snapshot, on the servers and in S3, against the token in the \
-      project, and prints the newest k3s version in its data. Changes nothing, and also works when \
-      the cluster is down. A file on this machine is checked without a server.
+      Checks that each copy of the snapshot, on the servers and in S3, is intact and that your \
+      cluster token decrypts it. Also prints the newest k3s version that wrote data in the \
+      snapshot. Changes nothing, and also works when the cluster is down. To check a file on this \
+      machine, no server is needed.
 
       Exits with 1 if a copy fails the check or cannot be read.
 

@@ -11,10 +11,12 @@ struct BootstrapCommand: AsyncParsableCommand {
       creates the namespace, the Secret with the age identities, and the Secrets listed under \
       secrets.bootstrap.secrets in cluster.yaml.
 
-      Nothing is created unless the public keys of the identities appear in the rules and in \
-      every file that they must decrypt, and a test decryption of one file per rule succeeds.
+      Before it creates anything, the command checks that Flux will be able to decrypt your files. \
+      The identities must be recipients in the rules of .sops.yaml, and in each file that Flux \
+      decrypts. The command also decrypts one file per rule as a test.
 
-      The identities are those in the file of secrets.identity; a personal key is never uploaded.
+      Uploads only the identities in the file that secrets.identity names, never your personal \
+      key.
 
       Examples:
         helix-infra secrets bootstrap

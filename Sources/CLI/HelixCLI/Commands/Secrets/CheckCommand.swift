@@ -8,15 +8,19 @@ struct CheckCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check", abstract: "Find secrets that must not be committed.",
     discussion: """
-      Intended for pre-commit hooks and CI; does not need a key. Fails if a file is in plaintext \
-      although a rule in .sops.yaml requires encryption, if a file's recipients or encrypted \
-      values do not match its rule, if values were added to an encrypted file without SOPS, or \
-      if a SOPS file or an entry of secrets.files has no encrypted value. \
-      Reports a rule that can never apply, and accepts samples and templates with only placeholders. Also fails if git would commit a plaintext secret, a plaintext Secret in the cluster's \
-      manifests, an age identity, the fingerprint key, a kubeconfig with a key, a snapshot or a saved plan.
+      Intended for pre-commit hooks and CI; does not need a key.
 
-      List false positives, such as test keys, in .gitleaksignore: PATH:age-secret-key:LINE for \
-      an age identity, and PATH:sops:LINE for any other finding.
+      Fails if a file is not encrypted as its rule in .sops.yaml requires, or has the wrong \
+      recipients. Fails if values were added to an encrypted file without SOPS. Fails if a SOPS \
+      file, or a file in secrets.files, has no encrypted value.
+
+      Also fails if Git would commit a plaintext secret or Secret manifest, an age identity, \
+      .helix-infra/fingerprint-key, a kubeconfig with a key, a snapshot or a saved plan. Sample \
+      files and templates pass if they contain only placeholders. Warns if an earlier rule in \
+      .sops.yaml matches all the files of a later rule.
+
+      To suppress a false positive, such as a test key, add a line to .gitleaksignore. Write \
+      PATH:age-secret-key:LINE for an age identity, and PATH:sops:LINE for any other finding.
 
       Examples:
         helix-infra secrets check

@@ -13,10 +13,10 @@ struct DoctorCommand: AsyncParsableCommand {
     commandName: "doctor",
     abstract: "Diagnose problems with age keys, SOPS rules and encrypted files.",
     discussion: """
-      Shows the age identities on this machine and their sources, the rules in .sops.yaml, how \
-      many files the identities can decrypt, and the public keys of the identities in the \
-      cluster's Secret. Then reports every mismatch and how to fix it. Changes nothing. Exits \
-      with 1 if it finds an error.
+      Shows the age identities on this machine, where each was found, and how many files they can \
+      decrypt. Also shows the rules in .sops.yaml, and the public keys of the identities that the \
+      cluster stores for Flux. Then reports every mismatch and how to fix it. Changes nothing. \
+      Exits with 1 if it finds an error.
 
       Examples:
         helix-infra secrets doctor

@@ -13,9 +13,9 @@ struct KeygenCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "keygen", abstract: "Generate an age identity and print its public key.",
     discussion: """
-      Writes a key file in the format of age-keygen, which only you can read and Git ignores. \
-      Never overwrites a file, and creates missing directories. Prints the public key to stdout. To \
-      give the key access to a project, see secrets updatekeys.
+      Writes a key file in the format of age-keygen. Only you can read the file, and Git ignores \
+      it. Creates missing directories, but never overwrites a file. Prints the public key to \
+      stdout. To give the key access to a project, see secrets updatekeys.
 
       Examples:
         helix-infra secrets keygen

@@ -9,8 +9,8 @@ struct RotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate", abstract: "Rotate the data key of files, and add or remove recipients.",
     discussion: """
-      Updates either all files or none. Removed recipients can still decrypt the current values \
-      from git history, so the command lists those values for you to replace at their source.
+      Updates either all files or none. A removed recipient can still decrypt the current values \
+      from Git history. The command lists those values, so that you can revoke and replace them.
 
       Examples:
         helix-infra secrets rotate secrets/db.sops.yaml

@@ -14,8 +14,8 @@ struct SetCommand: AsyncParsableCommand {
     discussion: """
       Reads the value from stdin, because other users of this machine can see command-line \
       arguments. The value is stored as a string, without its trailing newline. Use --json to \
-      store a number, Boolean or null. All other values keep their ciphertext. A YAML file that \
-      does not exist is created by its rule in .sops.yaml.
+      store a number, Boolean or null. All other values keep their ciphertext. If a YAML file does \
+      not exist, it is created with the matching rule in .sops.yaml.
 
       Examples:
         helix-infra secrets set secrets/db.sops.yaml '["db"]["password"]'

@@ -12,8 +12,9 @@ struct UpdateKeysCommand: AsyncParsableCommand {
       If a recipient is removed, also rotates the data key, and lists the values that you must \
       replace because that recipient could read them.
 
-      With --add-age, gives another operator your access: adds their public key to every rule in \
-      .sops.yaml and every encrypted file under the current directory that has one of your age keys.
+      To give another operator the same access as you, pass their public key to --add-age. The key \
+      is added wherever one of your age keys is a recipient: in the rules of .sops.yaml, and in \
+      the encrypted files under the current directory.
 
       Examples:
         helix-infra secrets updatekeys --add-age PUBLIC_KEY
