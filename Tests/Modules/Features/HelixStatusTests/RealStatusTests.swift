@@ -37,7 +37,7 @@ struct RealStatusTests {
       [NodeList.fact.request, marks.request].map { request in
         Fact(
           request.id.rawValue, command: request.program, batchScript: request.batchScript,
-          parse: { $0 }, summary: \.output)
+          redaction: request.redaction, parse: { $0 }, summary: \.output)
       })
     #expect(api.server.calls.count == before + 1)
     let nodes = try #require(try NodeList.fact.parse(answers[0])).nodes
