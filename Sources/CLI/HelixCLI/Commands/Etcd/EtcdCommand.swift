@@ -162,7 +162,7 @@ struct EtcdPruneCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra etcd prune --keep 5
-        helix-infra etcd prune --keep 1 --name before-upgrade
+        helix-infra etcd prune --keep 1 --name before-rollback
       """)
 
   @Option(
@@ -172,7 +172,7 @@ struct EtcdPruneCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Name prefix of the snapshots to prune.", valueName: "prefix"))
+      "Snapshots to prune: the whole name up to the server's name.", valueName: "prefix"))
   var name = "on-demand"
 
   @OptionGroup var token: WithoutTokenFlag
