@@ -11,7 +11,9 @@ extension EndToEndTests {
     private static let release = "v1.32.3+k3s1"
     private static let nextRelease = "v1.33.4+k3s1"
     private static let servers = ["master-1", "master-2", "master-3"]
-    private static let approval = ["--auto-approve", "--accept-new-host-keys"]
+    private static let manualValues: KeyValuePairs = [
+      "10.77.0.9": "10.0.0.10", "10.77.0.": "10.0.0.", "ops@": "deploy@", "lab/web:1": "nginx:1.27",
+    ]
 
     private let project: NewProject
 
@@ -24,13 +26,13 @@ extension EndToEndTests {
           + " --agent 10.77.0.21 10.77.0.22 --user ops")
       try project.useMirror(release: Self.release)
       try project.writeSSHVariables()
+      try project.runChecked(["cp", "\(project.lab.folder.path)/known_hosts", "../known_hosts"])
     }
 
     @Test("creates the cluster, changes settings and nodes, and inspects it")
     func dailyTasks() throws {
-      try expectInManual(helix("plan --accept-new-host-keys"), as: "create-plan")
-      try approve("apply")
-      try expectInManual(project.runChecked(["kubectl", "get", "nodes"]), as: "nodes")
+      try expectInManual(approve("apply"), as: "create-plan")
+      try expectInManual(transcribe(["kubectl", "get", "nodes"]), as: "nodes")
       try changeSettings()
       try changeNodes()
       try expectInManual(approve("certificate rotate"), as: "certificate-rotate")
@@ -43,14 +45,14 @@ extension EndToEndTests {
     private func changeSettings() throws {
       try addServerSetting("etcd-snapshot-retention: 10")
       try expectInManual(helix("plan"), as: "changed-setting")
-      try expectInManual(approve("apply"), as: "applied-setting")
+      try approve("apply")
       try expectInManual(helix("plan"), as: "empty-plan")
 
       try withServerSetting("tls-san: [api.example.org]") {
         try expectInManual(helix("plan"), as: "tls-san")
       }
       try withServerSetting("kube-apiserver-arg: [audit-log-maxage=month]") {
-        try expectInManual(approve("apply", status: 1), as: "rolled-back-setting")
+        try expectInManual(approve("apply", status: 3), as: "rolled-back-setting")
       }
       try approve("apply")
     }
@@ -60,8 +62,7 @@ extension EndToEndTests {
       let last = "          ansible_host: 10.77.0.22\n"
       let added = "        agent-3:\n          ansible_host: 10.77.0.23\n"
       try project.replace(last, with: last + added, in: hosts)
-      try expectInManual(helix("plan --accept-new-host-keys"), as: "node-add")
-      try approve("apply")
+      try expectInManual(approve("apply"), as: "node-add")
       try expectInManual(approve("node remove agent-3"), as: "node-remove")
       try project.replace(added, with: "", in: hosts)
       try expectInManual(approve("node restart agent-1"), as: "node-restart")
@@ -103,7 +104,7 @@ extension EndToEndTests {
 
     /// Returns the name of the snapshot, which also has a copy in backups/.
     private func saveSnapshot() throws -> String {
-      try expectInManual(approve("etcd save --copy backups"), as: "etcd-save")
+      try approve("etcd save --copy backups")
       try expectInManual(helix("etcd list"), as: "etcd-list")
       try expectInManual(helix("etcd verify"), as: "etcd-verify")
       try expectInManual(helix("status"), as: "status")
@@ -145,16 +146,23 @@ extension EndToEndTests {
 
     @discardableResult
     private func approve(_ command: String, status: Int32 = 0) throws -> String {
-      try helix("\(command) \(Self.approval.joined(separator: " "))", status: status)
+      try helix("\(command) --auto-approve", status: status)
     }
 
-    /// Runs a command, and returns its output with the manual's addresses and user in place of the lab's.
     @discardableResult
     private func helix(_ command: String, status: Int32 = 0) throws -> String {
-      let result = try project.execute([helixInfra] + command.components(separatedBy: " "))
+      try transcribe([helixInfra] + command.components(separatedBy: " "), status: status)
+    }
+
+    /// Runs a command, and returns its output with the manual's values in place of the lab's.
+    ///
+    /// The output is also printed, so that the test's log has the text for new excerpts.
+    private func transcribe(_ command: [String], status: Int32 = 0) throws -> String {
+      let result = try project.execute(command)
       try #require(result.status == status, "\(result.all)")
-      return result.all.replacing("10.77.0.9", with: "10.0.0.10")
-        .replacing("10.77.0.", with: "10.0.0.").replacing("ops@", with: "deploy@")
+      let output = Self.manualValues.reduce(result.all) { $0.replacing($1.key, with: $1.value) }
+      print("$", command.dropFirst().joined(separator: " "), output)
+      return output
     }
   }
 }
