@@ -79,7 +79,7 @@ extension EndToEndTests {
 
       for server in Self.servers.dropFirst() { try project.lab.control("kill", server) }
       try expectInManual(helix("status", status: 1), as: "status-quorum-lost")
-      try expectInManual(helix("exec server-2 -- true", status: 1), as: "unreachable-host")
+      try expectInManual(helix("exec server-2 -- true", status: 255), as: "unreachable-host")
       for server in Self.servers { try #require(project.lab.control("wipe", server).status == 0) }
       try expectInManual(approve("etcd restore backups/\(snapshot)"), as: "restore-new-hosts")
       try approve("apply")
