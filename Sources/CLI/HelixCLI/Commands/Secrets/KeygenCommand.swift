@@ -52,13 +52,13 @@ struct KeygenCommand: AsyncParsableCommand {
       console.note("wrote \(path)\n")
       console.writeOutput(pair.recipient + "\n")
       guard hasSOPSRules else { return }
-      // If the key was written to the project's key path, advise replacing it with a personal key. A project with SOPS
-      // rules usually has a project key already, which the new key does not match.
-      let step: Remedy =
+      // The project's key is uploaded to the cluster, so it must not get the access of an operator.
+      let advice: Remedy =
         output == nil || isProjectKey(path)
-        ? "delete \(path), and " + AccessAdvice.keygenAdvice
-        : AccessAdvice.request(for: pair.recipient)
-      console.note("To join this project as another operator, \(console.errors.text(of: step))\n")
+        ? "If this is the cluster's new key, back it up. To join this project as an operator instead, delete \(path), and "
+          + AccessAdvice.keygenAdvice
+        : "To join this project as another operator, " + AccessAdvice.request(for: pair.recipient)
+      console.note("\(console.errors.text(of: advice))\n")
     }
   }
 
