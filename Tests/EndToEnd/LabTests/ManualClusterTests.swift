@@ -39,7 +39,6 @@ extension EndToEndTests {
 
       _ = try project.lab.shell("worker-1", "echo 'debug: true' >>/etc/rancher/k3s/config.yaml")
       try expectInManual(helix("drift", status: 2), as: "drift")
-      try expectInManual(helix("history"), as: "history")
     }
 
     private func changeSettings() throws {

@@ -32,7 +32,7 @@ package struct ManualOutput: CustomTestStringConvertible, Sendable {
 
   /// Returns the lines of the block that `output` lacks; a line `…` stands for omitted lines.
   ///
-  /// Numbers, spacing and the order of lines are ignored, because they differ between runs.
+  /// Numbers, spacing, the order of lines and the length of host lists are ignored, because they differ between runs.
   package func linesMissing(from output: String) -> [String] {
     let actual = Set(output.components(separatedBy: "\n").map(Self.withoutDetails))
     return text.components(separatedBy: "\n").filter {
@@ -42,7 +42,9 @@ package struct ManualOutput: CustomTestStringConvertible, Sendable {
   }
 
   private static func withoutDetails(_ line: String) -> String {
-    line.replacing(/\d[\d.]*( (min|ms|s|B|kB|MB|KiB|MiB)\b)?/, with: "0")
+    line.replacing(/\b(\d+[ms])+\b/, with: "0")
+      .replacing(/\d[\d.]*( (min|ms|s|B|kB|MB|KiB|MiB)\b)?/, with: "0")
+      .replacing(/( …|,) (server|agent)-0/, with: "")
       .split(separator: " ").joined(separator: " ")
   }
 }
