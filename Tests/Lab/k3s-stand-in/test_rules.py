@@ -370,7 +370,7 @@ class SlowMachine(ConfigTestCase):
         with unittest.mock.patch.object(join, "trust", side_effect=answers), unittest.mock.patch("time.sleep"), \
                 unittest.mock.patch.object(server.node, "Node") as node:
             server.start_node(runtime)
-        node.return_value.start.assert_called_once_with("cluster")
+        node.return_value.start.assert_called_once_with("cluster", server.timing.SERVER_RUNTIME_POLL)
 
     def test_a_failed_deletion_of_a_node_password_only_warns(self):
         api = unittest.mock.Mock()
