@@ -177,12 +177,9 @@ def undefined(folder: pathlib.Path, times: int) -> list[str]:
 
 
 def broken_template(folder: pathlib.Path, times: int) -> list[str]:
-    """A template file of 30 lines, each with an unknown filter."""
+    """A template file of 30 lines, each with a statement that was never opened."""
     hosts(folder, 1)
-    write(
-        folder / "app.j2",
-        "".join(f"key_{n} = {{{{ 1 | unknown_{n} }}}}\n" for n in range(30 * times)),
-    )
+    write(folder / "app.j2", "key = value {% endif %}\n" * 30 * times)
     write(
         folder / "play.yaml",
         "- hosts: all\n  tasks:\n    - template: { src: app.j2, dest: /etc/app }\n",
