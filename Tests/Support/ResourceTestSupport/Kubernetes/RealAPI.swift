@@ -186,7 +186,9 @@ struct ControlPlane: Sendable {
   init(_ version: String, owner: Int32 = getpid()) throws {
     let path = try Self.directories(of: Self.components([version])).joined(separator: ":")
     let program = fixtureDirectory(of: "ResourceTestSupport").appending(path: "control-plane").path
-    let result = try run(program, [path, "\(owner)"])
+    let ports = try [ReservedPort(), ReservedPort()]
+    defer { withExtendedLifetime(ports) {} }
+    let result = try run(program, [path, "\(owner)"] + ports.map { "\($0.number)" })
     guard result.status == 0 else {
       throw Diagnostic("Kubernetes \(version) did not start", reason: result.all)
     }

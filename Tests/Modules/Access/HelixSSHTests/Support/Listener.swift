@@ -17,6 +17,9 @@ final class Listener: Sendable {
   ) throws {
     let listener = socket(
       AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    // The port may be a `ReservedPort`.
+    var isShared: Int32 = 1
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &isShared, socklen_t(MemoryLayout<Int32>.size))
     var place = internetAddress(address, port)
     var size = socklen_t(MemoryLayout<sockaddr_in>.size)
     let bound = withUnsafeMutablePointer(to: &place) { pointer in

@@ -27,8 +27,9 @@ final class SSHServer: Sendable {
 
   let folder: ScratchFolder
   let address: String
-  let port: Int
+  var port: Int { reservation.number }
   let userKey: String
+  private let reservation: ReservedPort
   private let process: LocalProcess
   private let isStopped = Lock(false)
 
@@ -47,11 +48,12 @@ final class SSHServer: Sendable {
   ) throws {
     folder = try ScratchFolder()
     self.address = address
-    port = try Self.freePort()
+    reservation = try ReservedPort()
     userKey = try makeKey(in: folder, "user")
     try folder.write(folder.text(of: "user.pub"), to: "authorized_keys")
     var lines = [
-      "Port \(port)", "ListenAddress \(address)", "PidFile none", "StrictModes no", "UsePAM no",
+      "Port \(reservation.number)", "ListenAddress \(address)", "PidFile none", "StrictModes no",
+      "UsePAM no",
       "PermitRootLogin yes", "PasswordAuthentication no", "KbdInteractiveAuthentication no",
       "AuthorizedKeysFile \(folder.file("authorized_keys"))", "UseDNS no", "LogLevel VERBOSE",
       "PrintMotd no",
@@ -133,25 +135,6 @@ final class SSHServer: Sendable {
     }
     throw Diagnostic("sshd did not start: \(log)")
   }
-
-  /// Returns a free port below the ephemeral range.
-  ///
-  /// The kernel could assign an ephemeral port to another socket before sshd starts listening.
-  private static func freePort() throws -> Int {
-    for _ in 0..<1000 {
-      let port = nextPort.withLock { port in
-        port = port == 31_999 ? 20_000 : port + 1
-        return port
-      }
-      if let listener = try? Listener(port: port) {
-        listener.stop()
-        return port
-      }
-    }
-    throw Diagnostic("no port is free")
-  }
-
-  private static let nextPort = Lock(Int.random(in: 20_000..<32_000))
 }
 
 /// Opens a blocking TCP connection.

@@ -12,13 +12,15 @@ final class PersistentConnectionsFixture {
     || ProcessInfo.processInfo.environment["CI"] == "true"
 
   let folder: URL
-  let port: Int
+  var port: Int { reservation.number }
+  private let reservation: ReservedPort
   private let server: RunningProcess
 
   init(address: String = "127.0.0.1") throws {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-kept-\(UUID().uuidString.prefix(8))")
-    let port = Int.random(in: 20_000..<30_000)
+    reservation = try ReservedPort()
+    let port = reservation.number
     func write(_ text: String, to name: String) throws {
       try text.write(to: folder.appendingPathComponent(name), atomically: true, encoding: .utf8)
     }
@@ -66,7 +68,6 @@ final class PersistentConnectionsFixture {
       """, to: "playbooks/site.yaml")
     if geteuid() == 0 { mkdir("/run/sshd", 0o755) }
     self.folder = folder
-    self.port = port
     server = try RunningProcess(
       withPrivateHostState[0],
       withPrivateHostState.dropFirst() + [
