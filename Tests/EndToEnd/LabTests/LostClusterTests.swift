@@ -152,7 +152,7 @@ extension EndToEndTests {
 
       let repeated = try workingCopy.helix("etcd", "restore", snapshot)
       #expect(
-        repeated.errors.contains("another restore discards every write since 20"), "\(repeated.all)"
+        repeated.errors.contains("restore also discards every write since 20"), "\(repeated.all)"
       )
 
       let continued = try workingCopy.follow(adviceOf: interrupted, adding: "--auto-approve")

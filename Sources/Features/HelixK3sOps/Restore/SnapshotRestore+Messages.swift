@@ -114,8 +114,8 @@ extension SnapshotRestore {
   private func repeatedRestoreWarning(_ time: String) -> Diagnostic {
     Diagnostic(
       "cluster \(cluster.name) was already restored at \(time), and has run since",
-      reason: "another restore discards every write since \(time)",
-      remedy: "to keep those writes and complete the earlier restore, run this instead: \(.apply)",
+      reason: "another restore also discards every write since \(time)",
+      remedy: "if you only want to finish an interrupted restore, run this instead: \(.apply)",
       severity: .warning)
   }
 

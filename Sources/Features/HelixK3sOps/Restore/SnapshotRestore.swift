@@ -197,9 +197,8 @@ package struct SnapshotRestore: Resource {
     try prepareStart(of: source, &peers, clusterState, &facts)
     var restore = change(from: source, peers)
     restore.fields += peers.settings?.fields ?? []
-    let since: String = source.earlierRestore.map { "the restore at \($0)" } ?? "the snapshot"
     restore.losses =
-      source.installsK3s ? [] : [DataLoss(of: "every write since \(since)", .deleted)]
+      source.installsK3s ? [] : [DataLoss(of: "every write since the snapshot", .deleted)]
     restore.isLossRequested = true
     addVolumeImpact(try clusterState.volumes(&facts), to: &restore, peers, clusterState)
     peers.endangeredAgents?.announceStop(in: &restore, on: source.server.host)

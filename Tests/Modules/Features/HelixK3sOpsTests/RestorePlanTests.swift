@@ -121,6 +121,17 @@ struct RestorePlanTests {
     #expect(scripts.contains { $0.script?.contains("systemctl enable") == true })
   }
 
+  @Test(
+    "a restore of a snapshot from before the last restore reports all writes since that snapshot")
+  func secondRestore() throws {
+    var scenario = try K3sScenario(servers("server"), Self.restoreFromFile)
+    scenario.answers["master-1/k3s-state"] =
+      try K3sScenario.profile("server", "k3s-state") + "restored 1766200000\n"
+    let changes = try scenario.plan().pendingChanges
+    #expect(changes.flatMap(\.losses) == [DataLoss(of: "every write since the snapshot", .deleted)])
+    #expect(changes.flatMap(\.warnings).contains { $0.summary.contains("was already restored at") })
+  }
+
   // MARK: - Volumes
 
   private func volumeNotes(_ scenario: K3sScenario) throws -> [String] {
