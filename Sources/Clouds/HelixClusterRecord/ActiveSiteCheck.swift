@@ -49,13 +49,14 @@ extension ClusterRecord {
   package func inactiveSiteRunningError(_ site: SiteName) -> Diagnostic {
     // A failback is refused when the cluster is settled at the primary site.
     let command: FixCommand? = resumeCommand ?? (place == .home ? nil : .failover(to: "\(place)"))
+    let manualStop: String =
+      "in the AWS console, stop the instances of site \(site); for EKS, copy the data that you need"
+      + " from the nodes' disks, and then scale the node group to zero, which deletes those disks"
     return Diagnostic(
       "k3s is running at site \(site), but the active site of cluster \(cluster) is \(place)",
       reason:
         "the servers there have not read the cluster record, so two copies of the cluster may be running",
-      remedy: command.map { "stop k3s at the inactive site: \($0)" }
-        ?? "in the AWS console, stop the instances of site \(site), or scale its EKS node group to zero"
-    )
+      remedy: command.map { "stop k3s at the inactive site: \($0)" } ?? "\(manualStop)")
   }
 
   /// Returns the warnings for an apply at a site.

@@ -9,6 +9,7 @@ struct InactiveSiteTests {
   func target() {
     let error = ClusterRecord(cluster: "home").inactiveSiteRunningError("dublin")
     #expect(error.remedy?.text.contains("stop the instances of site dublin") == true)
+    #expect(error.remedy?.text.contains("which deletes those disks") == true)
   }
 
   @Test("the primary site is stopped by a repeated failover")
