@@ -37,11 +37,6 @@ package actor HeldRecord {
   /// The read in flight, shared by all steps that start while it is pending.
   private var pendingRead: Task<StoredRecord?, any Error>?
 
-  /// The time to wait after taking over the lock.
-  ///
-  /// The previous holder may be helix-infra 0.1, which can start steps up to 10 s after reading the record.
-  private static let takeoverDelay: Duration = .seconds(20)
-
   /// Locks the version of the record that the operator has reviewed.
   ///
   /// - Throws: a `Diagnostic` when the record has changed since it was read.
@@ -52,7 +47,6 @@ package actor HeldRecord {
     record = stored.record
     version = stored.version
     self.store = store
-    let former = stored.record.run
     let now = Int(clock.wallTime / 1000)
     acquisitionTime = now
     try await change {
@@ -63,7 +57,6 @@ package actor HeldRecord {
       $0.run = run
       edit(&$0)
     }
-    if let former, !former.hasExited { try await clock.sleep(for: Self.takeoverDelay) }
   }
 
   /// - Throws: a `Diagnostic` when another run has taken over the record.
