@@ -127,9 +127,10 @@ struct RestorePlanTests {
     var scenario = try K3sScenario(servers("server"), Self.restoreFromFile)
     scenario.answers["master-1/k3s-state"] =
       try K3sScenario.profile("server", "k3s-state") + "restored 1766200000\n"
-    let changes = try scenario.plan().pendingChanges
-    #expect(changes.flatMap(\.losses) == [DataLoss(of: "every write since the snapshot", .deleted)])
-    #expect(changes.flatMap(\.warnings).contains { $0.summary.contains("was already restored at") })
+    let plan = try scenario.plan()
+    let losses = plan.pendingChanges.flatMap { $0.losses ?? [] }
+    #expect(losses == [DataLoss(of: "every write since the snapshot", .deleted)])
+    #expect(plan.warnings.contains { $0.summary.contains("was already restored at") })
   }
 
   // MARK: - Volumes
