@@ -17,7 +17,9 @@ extension SnapshotRestore {
       let impact = VolumeImpact(ofRemoving: dropped, disk: .abandoned, from: volumes)
       change.fields += impact.fields
       change.losses += impact.dataLosses
-      change.disruption = impact.disruption(after: change.disruption)
+      if let text = impact.disruption(after: nil) {
+        change.disruption = change.disruption.map { "\($0); \(text)" }
+      }
     }
     guard let volumes else { return }
     let newer = volumes.entries.compactMap(fieldIfNewerThanSnapshot)

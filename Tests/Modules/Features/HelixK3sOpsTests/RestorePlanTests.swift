@@ -165,8 +165,11 @@ struct RestorePlanTests {
 
   @Test("reports the volumes of a stopped cluster as unknown")
   func unknownVolumes() throws {
-    let notes = try volumeNotes(K3sScenario(servers("stopped-server"), Self.restoreFromFile))
+    let scenario = try K3sScenario(servers("stopped-server"), Self.restoreFromFile)
+    let notes = try volumeNotes(scenario)
     #expect(notes == ["volumes: unknown, because the Kubernetes API did not list them"])
+    let disruptions = try scenario.plan().pendingChanges.compactMap(\.disruption)
+    #expect(disruptions.contains { $0.hasSuffix("; may affect volumes that could not be listed") })
   }
 
   // MARK: - Hosts without k3s
