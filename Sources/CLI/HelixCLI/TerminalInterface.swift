@@ -38,8 +38,8 @@ struct TerminalInterface: ApplyInterface {
 
   func report(_ diagnostics: [Diagnostic]) { console.report(diagnostics) }
 
-  func awaitApproval(of question: String, typing word: String, otherwise: String) async throws {
-    try await console.awaitApproval(of: question, typing: word, otherwise: otherwise)
+  func awaitApproval(of question: String, typing word: String) async throws {
+    try await console.awaitApproval(of: question, typing: word, otherwise: "use --auto-approve")
   }
 }
 

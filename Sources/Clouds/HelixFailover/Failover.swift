@@ -238,8 +238,7 @@ package struct Failover: TargetFailover {
     }
     ui.report(reasons)
     if !settings.autoApprove || !reasons.isEmpty {
-      try await ui.awaitApproval(
-        of: question, typing: name.rawValue, otherwise: "use --auto-approve")
+      try await ui.awaitApproval(of: question, typing: name.rawValue)
       // Validate the cluster record again. During the prompt, a newer record may have been written and then deleted or
       // rolled back, which a conditional write cannot detect.
       if repair == nil, case .failure(let problem) = try await SiteSurvey(home, file).record {

@@ -20,8 +20,8 @@ package protocol ApplyInterface: Sendable {
   func report(_ diagnostics: [Diagnostic])
   /// Asks for approval and waits until the user types `word`.
   ///
-  /// - Throws: a `Failure` for any other answer. Without a terminal, throws a `Failure` whose remedy is `otherwise`.
-  func awaitApproval(of question: String, typing word: String, otherwise: String) async throws
+  /// - Throws: a `Failure` for any other answer, or if there is no terminal.
+  func awaitApproval(of question: String, typing word: String) async throws
 }
 
 /// Displays the progress of one run.

@@ -285,9 +285,7 @@ package struct ApplyRun: Sendable {
         + (lost.isEmpty ? [] : ["\(lost) must never be started again."])
       try await ui.awaitApproval(
         of: sentences.joined(separator: " "),
-        typing: name ?? (lost.isEmpty ? "yes" : lost),
-        otherwise: operation == nil && self.saved == nil
-          ? "apply a saved plan with --auto-approve" : "add --auto-approve")
+        typing: name ?? (lost.isEmpty ? "yes" : lost))
       // Repeat the preflight checks, because a failover may have started while approval was pending.
       try await session.runPreflights()
     }

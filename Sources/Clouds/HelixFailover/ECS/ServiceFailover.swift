@@ -108,8 +108,7 @@ struct ServiceFailover: TargetFailover {
     ui.show(.serviceOutline(target, command, site: site?.name ?? .home))
     ui.report(target.portConflictWarnings)
     if !home.settings.autoApprove {
-      try await ui.awaitApproval(
-        of: question, typing: name.rawValue, otherwise: "use --auto-approve")
+      try await ui.awaitApproval(of: question, typing: name.rawValue)
     }
     let recorder = CommandRecorder()
     let services = try ECSServices(

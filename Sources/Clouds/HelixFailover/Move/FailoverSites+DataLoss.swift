@@ -45,8 +45,7 @@ extension FailoverSites {
     if !home.settings.autoApprove {
       do {
         try await ui.awaitApproval(
-          of: "Continue the move to \(name) with this data?", typing: target.name.rawValue,
-          otherwise: "use --auto-approve")
+          of: "Continue the move to \(name) with this data?", typing: target.name.rawValue)
       } catch is Failure {
         throw Diagnostic(
           "not approved; no volume was replaced, and traffic was not switched",

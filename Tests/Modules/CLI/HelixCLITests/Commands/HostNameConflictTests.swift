@@ -32,6 +32,7 @@ struct HostNameConflictTests {
       #expect(planned.output.contains("Plan: 1 to create"), "\(planned.all)")
       let applied = try fixture.helix("apply", "next.plan")
       #expect(applied.errors.contains("cannot prompt for approval"), "\(applied.all)")
+      #expect(applied.errors.contains("fix: use --auto-approve, or run"), "\(applied.all)")
     }
   }
 
