@@ -14,7 +14,7 @@ struct UpgradeRollbackCommand: AsyncParsableCommand {
       If the upgrade changed only patch versions, the rollback is a rolling restart and loses no \
       data. If the upgrade changed the minor version of Kubernetes or etcd, the rollback restores \
       the snapshot from before the upgrade. All changes to the cluster since that snapshot are \
-      lost, so you must approve by typing the cluster name.
+      lost, so the prompt asks for the cluster name. --auto-approve skips that prompt.
 
       If the command is interrupted, run it again to resume. See docs/guides/upgrade.md.
 
